@@ -85,6 +85,8 @@ public sealed class PartitionLog
 
     internal ProducerStates Producers => _producers;
 
+    internal LeaderEpochs Epochs => _epochs;
+
     private Segment Active => _writer.Active;
 
     /// <summary>
@@ -403,25 +405,36 @@ public sealed class PartitionLog
     }
 
     /// <summary>Flushes and closes the log for a clean shutdown. Blocks. The log must not be used afterwards.</summary>
-    public void Close()
+    public void Close() => CloseAll([this], omitsSmallIndexes: false);
+
+    /// <summary>
+    /// Like <see cref="Close"/>, for logs on the same disk, which share their syncs. After an exception, abandon them all.
+    /// </summary>
+    /// <param name="logs">The logs.</param>
+    /// <param name="omitsSmallIndexes">
+    /// Whether a small log gets no indexes, producer snapshot and epoch checkpoint, which opening it then rebuilds from the batches.
+    /// </param>
+    public static void CloseAll(IReadOnlyList<PartitionLog> logs, bool omitsSmallIndexes)
     {
-        Check.That(!HasStaged);
-        if (!IsFailed)
+        if (logs.Count == 0)
         {
-            RunOrFail(() =>
-            {
-                Active.ReleaseReserve();
-                Active.AddTimeEntry();
-                _backlog.AddSnapshot(_logEnd, ProducerSnapshot.ToBytes(_producers));
-                var state = RecoveryPoint >= _logEnd ? CloseState.Idle : CloseState.Closing;
-                var job = _backlog.Take(Active, _logEnd, _generation, _epochs, state);
-                job.Run();
-                CompleteFlush(job);
-                ProducerReplay.DeleteStaleSnapshots(_disk, DirectoryPath, _writer.Segments);
-            });
+            return;
         }
 
-        Abandon();
+        using var batch = new SyncBatch(logs[0]._disk);
+        var healthy = logs.Where(log => !log.IsFailed).ToList();
+        healthy.ForEach(log => log.BeginClose(batch, omitsSmallIndexes));
+        batch.Commit();
+        foreach (var log in healthy)
+        {
+            log.RecoveryPoint = log._logEnd;
+            log._backlog.Closer.DeleteOldSnapshot(log._disk, log);
+        }
+
+        foreach (var log in logs)
+        {
+            log.Abandon();
+        }
     }
 
     /// <summary>Closes the files without flushing, as a crash would. Used for failed directories and deleted partitions.</summary>
@@ -431,6 +444,21 @@ public sealed class PartitionLog
         // The closed view is published first, so that a reader with a stale view finds it on retry.
         Volatile.Write(ref _view, _view.AsClosed());
         _writer.Close();
+    }
+
+    private void BeginClose(SyncBatch batch, bool omitsSmallIndexes)
+    {
+        Check.That(!HasStaged);
+        IsFailed = true;
+        if (_backlog.HasWork)
+        {
+            _backlog.Take(null, Active.BaseOffset, _generation, _epochs).Run();
+        }
+
+        Active.ReleaseReserve();
+        Active.AddTimeEntry();
+        RefreshView();
+        _backlog.Closer.Write(batch, this, omitsSmallIndexes);
     }
 
     private ErrorCode ValidateSize(int sizeBytes, AppendOrigin origin) =>

@@ -14,10 +14,11 @@ namespace Barnabas.Broker.ControllerClient;
 /// <param name="controller">The channel to the active controller.</param>
 /// <param name="quorum">Provides the metadata.</param>
 /// <param name="config">Returns the broker's current configuration.</param>
-/// <param name="awaitPartitions">Runs an action on the metadata loop once this broker has created its replicas, or after a timeout in
-/// milliseconds.</param>
+/// <param name="awaitPartitions">Runs an action on the metadata loop once this broker has created its replicas of some topics, or after a
+/// timeout in milliseconds.</param>
 public sealed class AutoTopicCreator(
-    ControllerChannel controller, QuorumDriver quorum, Func<BrokerConfig> config, Action<long, Action> awaitPartitions)
+    ControllerChannel controller, QuorumDriver quorum, Func<BrokerConfig> config,
+    Action<IReadOnlySet<string>, long, Action> awaitPartitions)
 {
     private const long TimeoutMs = 5_000;
 
@@ -45,7 +46,7 @@ public sealed class AutoTopicCreator(
         else
         {
             // The topic is in the metadata, but its local replicas may still be opening.
-            awaitPartitions(TimeoutMs, () =>
+            awaitPartitions(new HashSet<string> { name }, TimeoutMs, () =>
             {
                 ImmutableInterlocked.Update(ref _prepared, (names, added) => names.Add(added), name);
                 done();
@@ -66,7 +67,7 @@ public sealed class AutoTopicCreator(
             {
                 if (--remaining == 0)
                 {
-                    awaitPartitions(TimeoutMs, done);
+                    awaitPartitions(names.ToHashSet(), TimeoutMs, done);
                 }
             });
         }

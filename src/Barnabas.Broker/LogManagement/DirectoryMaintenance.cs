@@ -1,6 +1,9 @@
 using Barnabas.Base.Loops;
+using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
@@ -9,16 +12,20 @@ namespace Barnabas.Broker.LogManagement;
 /// </summary>
 internal sealed class DirectoryMaintenance
 {
+    private const int MinBatches = 8, MaxBatchLogs = 4000;
     private readonly Checkpoints _checkpoints;
     private readonly Func<IReadOnlyList<Replica>> _replicas;
+    private readonly Func<IEnumerable<TopicPartition>> _unrecovered;
     private IOException? _error;
 
     public DirectoryMaintenance(
-        ReplicaDirectory directory, ReplicaTable table, Loop loop, MaintenanceIntervals times, FreeSpaceMonitor space)
+        ReplicaDirectory directory, ReplicaTable table, StartupLogLoader loader, Loop loop, MaintenanceIntervals times,
+        FreeSpaceMonitor space)
     {
         Directory = directory;
         _replicas = () => table.Snapshot(directory.Health);
-        _checkpoints = new Checkpoints(directory.Files, _replicas);
+        _unrecovered = () => loader.Recovering.Where(log => log.Directory == directory).Select(log => log.Found.Partition);
+        _checkpoints = new Checkpoints(directory.Files, _replicas, _unrecovered);
         Maintenance = new LogMaintenance(loop, _replicas, times, new MaintenanceDisk(
             directory.Health, _checkpoints.WriteRecoveryPoints, _checkpoints.WriteLogStarts, _checkpoints.WriteHighWatermarks,
             _checkpoints.WriteCleanerOffsets, space));
@@ -31,13 +38,24 @@ internal sealed class DirectoryMaintenance
 
     private bool IsHealthy => Directory.IsOnline && Volatile.Read(ref _error) is null;
 
-    /// <summary>Closes the log of a stopped replica, unless an earlier close has failed. Blocks; any thread may call it.</summary>
-    public void CloseLog(Replica replica) => RunIfHealthy(replica.CloseLog);
+    /// <summary>
+    /// Returns actions that each close the logs of some stopped replicas, unless an earlier one has failed. They block, and may run
+    /// concurrently. With <paramref name="manyLogs"/> or more, small logs get no index files, which would take most of the time.
+    /// </summary>
+    public IEnumerable<Action> PlanClose(int manyLogs)
+    {
+        var replicas = _replicas();
+
+        // Few logs are synced file by file, on many threads. More logs need batches that are large enough to share a sync.
+        var minLogs = replicas.Count < CachingDisk.DefaultMinSharedSync ? 1 : CachingDisk.DefaultMinSharedSync;
+        return replicas.Chunk(Math.Clamp(replicas.Count / MinBatches, minLogs, MaxBatchLogs))
+            .Select(batch => new Action(() => RunIfHealthy(() => Replica.CloseLogs(batch, replicas.Count >= manyLogs))));
+    }
 
     /// <summary>
     /// Writes the checkpoints after the last log has closed, and returns whether the directory closed cleanly. If it did not, abandons its
-    /// logs and sets <paramref name="error"/>, which is null if the failure was already reported. Blocks; call it after maintenance has
-    /// stopped.
+    /// logs and sets <paramref name="error"/>, which is null if the failure was already reported or some logs are not recovered yet.
+    /// Blocks; call it after maintenance has stopped.
     /// </summary>
     public bool TryClose(out IOException? error)
     {
@@ -51,7 +69,8 @@ internal sealed class DirectoryMaintenance
         error = _error;
         if (IsHealthy)
         {
-            return true;
+            // The next startup would trust a log that was never recovered.
+            return !_unrecovered().Any();
         }
 
         foreach (var replica in _replicas())

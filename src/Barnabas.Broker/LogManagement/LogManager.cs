@@ -24,9 +24,10 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="Reports">Reports the directories of replicas to the controller.</param>
 /// <param name="Log">The operator log.</param>
 /// <param name="Failed">Called on any thread with a fatal failure.</param>
+/// <param name="ManyLogs">See <see cref="LogOverrides.ManyLogs"/>.</param>
 internal sealed record LogManagerDependencies(
     NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
-    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed);
+    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed, int ManyLogs);
 
 /// <summary>
 /// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
@@ -40,6 +41,7 @@ internal sealed class LogManager : IMetadataSubscriber
     private readonly DirectoryMaintenance[] _maintenance;
     private readonly ReplicaMoves _moves;
     private readonly LogCleaner _cleaner;
+    private readonly StartupLogLoader _loader;
     private long _nextExhaustionLogUs = long.MinValue;
     private bool _hasFailed;
 
@@ -66,6 +68,8 @@ internal sealed class LogManager : IMetadataSubscriber
             NodeId = dependencies.Config.Broker.NodeId,
             Loop = new Loop("replicas", dependencies.Threads.Background, dependencies.Clock),
             Removals = new Loop("removals", dependencies.Threads.NewDiskHost(), dependencies.Clock),
+            SmallCreations = new Loop("small creations", dependencies.Threads.Background, dependencies.Clock),
+            LargeCreations = new Loop("large creations", dependencies.Threads.NewDiskHost(), dependencies.Clock),
             Directories = Directories,
             Assign = dependencies.Reports.Assign,
             GetConfig = dependencies.Config.GetLogConfig,
@@ -73,6 +77,7 @@ internal sealed class LogManager : IMetadataSubscriber
             Randomness = dependencies.Randomness,
             Report = message => dependencies.Log.Warn("replicas", message),
         });
+        _loader = new StartupLogLoader(dependencies, Replicas, Directories, Fail);
         _maintenance = [.. Directories.All.Select(CreateMaintenance)];
         _cleaner = new LogCleaner(
             Replicas.Table,
@@ -88,6 +93,9 @@ internal sealed class LogManager : IMetadataSubscriber
 
     public LocalReplicas Replicas { get; }
 
+    /// <summary>The number of logs that wait for their recovery after a crash. Any thread may read it.</summary>
+    public int RecoveringCount => _loader.Recovering.Count();
+
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta) => Replicas.OnMetadata(delta);
 
@@ -95,8 +103,7 @@ internal sealed class LogManager : IMetadataSubscriber
     /// Opens the existing logs, applies the metadata image and starts maintenance; then runs <paramref name="loaded"/>. If the node fails
     /// while the logs are opened, nothing is started.
     /// </summary>
-    public void Load(MetadataImage image, Action loaded) =>
-        new StartupLogLoader(_dependencies, Replicas, Directories, Fail).Run(image, logs =>
+    public void Load(MetadataImage image, Action loaded) => _loader.Run(image, (logs, recovering) =>
     {
         if (Volatile.Read(ref _hasFailed))
         {
@@ -104,8 +111,9 @@ internal sealed class LogManager : IMetadataSubscriber
             return;
         }
 
-        Replicas.Start(logs, image, () =>
+        Replicas.Start(logs, recovering, image, () =>
         {
+            _loader.RecoverRemaining(image);
             Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.Start());
             if (_dependencies.Config.Broker.Logs.CleanerEnabled)
             {
@@ -127,10 +135,11 @@ internal sealed class LogManager : IMetadataSubscriber
         Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.StopWaitingForSpace());
         AsyncSteps.RunInSequence(
             [
+                _loader.Stop,
                 _cleaner.Stop,
                 _moves.Stop,
                 Replicas.Stop,
-                done => AsyncSteps.RunConcurrently(Replicas.Table.Snapshot().Select(Retire), done),
+                done => AsyncSteps.RunConcurrently(Replicas.Table.Snapshot().GroupBy(replica => replica.Shard).Select(Retire), done),
                 done => AsyncSteps.RunConcurrently(
                     _maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop), done),
             ],
@@ -171,7 +180,7 @@ internal sealed class LogManager : IMetadataSubscriber
         // threads that the metadata log needs. With one task per turn, checkpoints run even if many flushes are queued.
         var loop = new Loop(
             $"maintenance {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
-        return new DirectoryMaintenance(directory, Replicas.Table, loop, GetMaintenanceIntervals(config.Broker), space);
+        return new DirectoryMaintenance(directory, Replicas.Table, _loader, loop, GetMaintenanceIntervals(config.Broker), space);
     }
 
     private static MaintenanceIntervals GetMaintenanceIntervals(BrokerConfig config) => new()
@@ -184,18 +193,22 @@ internal sealed class LogManager : IMetadataSubscriber
         ProducerExpiryCheckMs = config.Transactions.ProducerIdCheckIntervalMs,
     };
 
-    private Action<Action> Retire(Replica replica) => done => replica.Shard.Loop.Post(new ActionTask(() =>
+    private Action<Action> Retire(IGrouping<PartitionShard, Replica> replicas) => done => replicas.Key.Loop.Post(new ActionTask(() =>
     {
-        replica.Retire(_stopping);
+        foreach (var replica in replicas)
+        {
+            replica.Retire(_stopping);
+        }
+
         done();
     }));
 
     private void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
-        var replicas = Replicas.Table.Snapshot();
+        var batches = _maintenance.SelectMany(maintenance => maintenance.PlanClose(_dependencies.ManyLogs)).ToList();
         _dependencies.Threads.RunInParallel(
-            replicas.Count,
-            i => Array.Find(_maintenance, maintenance => maintenance.Directory.Health == replicas[i].Shard.Health)!.CloseLog(replicas[i]),
+            batches.Count,
+            i => batches[i](),
             () => closed([.. _maintenance.Where(TryCloseDirectory).Select(maintenance => maintenance.Directory.Files)]));
     }
 

@@ -10,35 +10,100 @@ using Barnabas.Log.Recovery;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Opens the existing logs at startup and logs what recovery found. Immutable; the blocking work runs on background threads.
+/// Opens the existing logs at startup and logs what recovery found. The blocking work runs on background threads. Owned by the node's
+/// startup, one step at a time; any thread may call <see cref="Stop"/> and read <see cref="Recovering"/>.
 /// </summary>
 internal sealed class StartupLogLoader(
     LogManagerDependencies dependencies, LocalReplicas replicas, ReplicaDirectories directories, Action<Exception> fail)
 {
+    private readonly Loop _loop = new("logs", dependencies.Threads.Background, dependencies.Clock);
+    private Dictionary<string, LogConfig> _configs = [];
+    private IReadOnlyList<RecoveringLog> _recovering = [];
+    private bool _isStopping;
+
+    // Owned by _loop.
+    private bool _isRecovering;
+    private Action? _stopped;
+
+    /// <summary>The logs that were left to <see cref="RecoverRemaining"/>, and have no replica yet.</summary>
+    public IEnumerable<RecoveringLog> Recovering => Volatile.Read(ref _recovering).Where(log => log.IsPending);
+
     /// <summary>
-    /// Marks the directories as in use and opens their logs, one per core at a time. <paramref name="opened"/> receives the usable logs.
+    /// Marks the directories as in use and opens their logs, one per core at a time. <paramref name="opened"/> receives the usable logs,
+    /// and those that are left to <see cref="RecoverRemaining"/>.
     /// </summary>
-    public void Run(MetadataImage image, Action<IReadOnlyList<FoundLog>> opened)
-    {
-        var loop = new Loop("logs", dependencies.Threads.Background, dependencies.Clock);
-        loop.Post(new ActionTask(() =>
+    public void Run(MetadataImage image, Action<IReadOnlyList<FoundLog>, IReadOnlyList<RecoveringLog>> opened) =>
+        _loop.Post(new ActionTask(() =>
         {
             InitializeDirectories();
-            var found = directories.All.SelectMany(directory => directory.Files.Partitions
+            var recovering = BackgroundRecovery.Select(dependencies.Config.Broker, directories, image);
+            Volatile.Write(ref _recovering, recovering);
+            var later = recovering.Select(log => log.Found.Partition).ToHashSet();
+            var all = directories.All.SelectMany(directory => directory.Files.Partitions
                 .Where(partition => partition.Partition.Topic != TopicNames.ClusterMetadata && partition.Error is null)
                 .Select(partition => (Directory: directory, Partition: partition))).ToArray();
+            _configs = all.Select(log => log.Partition.Partition.Topic).Distinct()
+                .ToDictionary(topic => topic, topic => dependencies.Config.GetLogConfig(image, topic));
+            var found = Array.FindAll(all, log => !later.Contains(log.Partition.Partition));
             var logs = new FoundLog?[found.Length];
             if (found.Length == 0)
             {
-                opened([]);
+                opened([], recovering);
                 return;
             }
 
             dependencies.Threads.RunInParallel(
                 found.Length,
                 i => logs[i] = Open(found[i].Directory, found[i].Partition, image),
-                () => opened([.. logs.OfType<FoundLog>()]));
+                () => opened([.. logs.OfType<FoundLog>()], recovering));
         }));
+
+    /// <summary>Recovers the remaining logs, and passes each to the replicas. Call it once those have started.</summary>
+    public void RecoverRemaining(MetadataImage image) => _loop.Post(new ActionTask(() =>
+    {
+        var (logs, beganUs, next) = (_recovering, dependencies.Clock.MonotonicUs, -1);
+        _isRecovering = logs.Count > 0;
+        if (!_isRecovering)
+        {
+            return;
+        }
+
+        dependencies.Log.Info("recovery", $"recovering {logs.Count} logs in the background; each is served as soon as it is recovered");
+
+        // A shared counter keeps the order, however the threads divide the indexes.
+        dependencies.Threads.RunInParallel(
+            logs.Count, _ => Recover(logs[Interlocked.Increment(ref next)], image), () => _loop.Post(new ActionTask(() =>
+            {
+                if (_stopped is null)
+                {
+                    dependencies.Log.Info("recovery", $"recovery ended after {(dependencies.Clock.MonotonicUs - beganUs) / 1000} ms");
+                }
+
+                _isRecovering = false;
+                _stopped?.Invoke();
+            })));
+    }));
+
+    /// <summary>Leaves the logs whose recovery has not begun to the next startup, and waits for the others.</summary>
+    public void Stop(Action stopped)
+    {
+        Volatile.Write(ref _isStopping, true);
+        _loop.Post(new ActionTask(() =>
+        {
+            _stopped = stopped;
+            if (!_isRecovering)
+            {
+                stopped();
+            }
+        }));
+    }
+
+    private void Recover(RecoveringLog log, MetadataImage image)
+    {
+        if (!Volatile.Read(ref _isStopping) && Open(log.Directory, log.Found, image) is { } found)
+        {
+            replicas.AddRecovered(log, found.Log);
+        }
     }
 
     private void InitializeDirectories()
@@ -76,7 +141,7 @@ internal sealed class StartupLogLoader(
                 return null;
             }
 
-            var config = dependencies.Config.GetLogConfig(image, found.Partition.Topic);
+            var config = _configs[found.Partition.Topic];
             var opened = directory.Files.OpenLog(found, config, dependencies.Clock.WallMs, CanRefetch(found, image));
             ReportRecovery(found.Partition, opened.Report);
             return new FoundLog(found.TopicId, opened.Log, directory);
@@ -90,7 +155,7 @@ internal sealed class StartupLogLoader(
         }
         catch (ResourceExhaustedException e)
         {
-            // The directory is healthy, so it stays online. The startup fails instead of waiting for resources.
+            // The directory is healthy, so it stays online. The node fails instead of waiting for resources.
             fail(e);
             return null;
         }

@@ -43,7 +43,8 @@ internal sealed class BrokerStage
         _metadata = metadata;
         _reports = metadata.CreateDirectoryReports();
         Logs = new LogManager(new LogManagerDependencies(
-            metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set));
+            metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set,
+            dependencies.LogOverrides.ManyLogs));
 
         var listener = new ReplicationConfig(config).Listener;
         HostAndPort? FindAddress(int brokerId) =>
@@ -107,7 +108,7 @@ internal sealed class BrokerStage
     }
 
     /// <summary>Waits until the local replicas reflect the current metadata image.</summary>
-    public void AwaitReplicas(Action done) => Logs.Replicas.WhenApplied(_metadata.Driver.Publisher.Image.EndOffset, done);
+    public void AwaitReplicas(Action done) => Logs.Replicas.WhenApplied(_metadata.Driver.Publisher.Image.EndOffset, null, done);
 
     /// <summary>
     /// Subscribes the group coordinators to the metadata and fills the handler table. Call it before the first connection.

@@ -16,6 +16,9 @@ internal sealed record LogOverrides
     /// <summary>Adjusts a topic's log settings.</summary>
     public Func<LogConfig, LogConfig> Log { get; init; } = config => config;
 
+    /// <summary>The number of logs in a directory from which a clean shutdown writes no index files for small logs.</summary>
+    public int ManyLogs { get; init; } = 1000;
+
     /// <summary>Adjusts the log cleaner's settings.</summary>
     public Func<CleanerSettings, CleanerSettings> Cleaner { get; init; } = settings => settings;
 

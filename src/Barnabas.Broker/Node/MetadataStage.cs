@@ -220,11 +220,11 @@ internal sealed class MetadataStage
             : _getLogs()?.CheckFreeSpace() ?? ApiError.None;
 
     // Until the logs are open, this broker has no replicas that could lag behind the metadata.
-    private void WhenApplied(long offset, Action done)
+    private void WhenApplied(long offset, IReadOnlySet<string>? topics, Action done)
     {
         if (_getLogs() is { } logs)
         {
-            logs.Replicas.WhenApplied(offset, done);
+            logs.Replicas.WhenApplied(offset, topics, done);
         }
         else
         {

@@ -57,7 +57,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             {
                 var schedulers = _schedulers.ToArray();
                 _broker.Logs.Replicas.WhenApplied(
-                    delta.After.EndOffset, () => Array.ForEach(schedulers, scheduler => scheduler.RetryNow()));
+                    delta.After.EndOffset, null, () => Array.ForEach(schedulers, scheduler => scheduler.RetryNow()));
             }
         }
     }

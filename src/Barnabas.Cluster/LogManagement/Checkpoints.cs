@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
@@ -6,45 +7,68 @@ namespace Barnabas.Cluster.LogManagement;
 /// Writes the offset checkpoint files of a log directory. A file is written on the first request, and afterwards only if its offsets have
 /// changed. Owned by the log maintenance loop, and during shutdown by the stopping thread.
 /// </summary>
-public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Replica>> getReplicas)
+/// <param name="directory">The log directory.</param>
+/// <param name="getReplicas">Returns its replicas.</param>
+/// <param name="getUnopened">Returns its partitions that have no replica yet, and keep their entries from startup.</param>
+public sealed class Checkpoints(
+    LogDirectory directory, Func<IReadOnlyList<Replica>> getReplicas, Func<IEnumerable<TopicPartition>>? getUnopened = null)
 {
     private List<PartitionOffset>? _recoveryPoints;
     private List<PartitionOffset>? _logStarts;
     private List<PartitionOffset>? _highWatermarks;
 
     // The cleaner requests a checkpoint at every startup. Avoid two fsyncs when there is nothing to write.
-    private List<PartitionOffset>? _cleanerOffsets = directory.HadCleanerOffsets ? null : [];
+    private List<PartitionOffset>? _cleanerOffsets = directory.CleanerOffsets.HadEntries ? null : [];
 
-    public void WriteRecoveryPoints() => Write(
-        ref _recoveryPoints,
-        [.. getReplicas().Select(r => new PartitionOffset(r.Partition, r.Log.RecoveryPoint))],
-        directory.WriteRecoveryPoints);
+    public void WriteRecoveryPoints() => Write(ref _recoveryPoints, directory.RecoveryPoints, replica => replica.Log.RecoveryPoint);
 
     /// <summary>Writes the log start offsets that are not at a segment boundary.</summary>
     public void WriteLogStarts() => Write(
-        ref _logStarts,
-        [.. getReplicas().Where(r => r.View.LogStartOffset > r.View.FirstSegmentOffset)
-            .Select(r => new PartitionOffset(r.Partition, r.View.LogStartOffset))],
-        directory.WriteLogStarts);
+        ref _logStarts, directory.LogStarts,
+        replica => replica.View is var view && view.LogStartOffset > view.FirstSegmentOffset ? view.LogStartOffset : null);
 
-    public void WriteHighWatermarks() => Write(
-        ref _highWatermarks,
-        [.. getReplicas().Select(r => new PartitionOffset(r.Partition, r.View.HighWatermark))],
-        directory.WriteHighWatermarks);
+    public void WriteHighWatermarks() => Write(ref _highWatermarks, directory.HighWatermarks, replica => replica.View.HighWatermark);
 
     /// <summary>Writes each log's first dirty offset.</summary>
     public void WriteCleanerOffsets() => Write(
-        ref _cleanerOffsets,
-        [.. getReplicas().Select(r => new PartitionOffset(r.Partition, r.View.FirstDirtyOffset)).Where(o => o.Offset >= 0)],
-        directory.WriteCleanerOffsets);
+        ref _cleanerOffsets, directory.CleanerOffsets, replica => replica.View.FirstDirtyOffset is >= 0 and var offset ? offset : null);
 
-    private static void Write(
-        ref List<PartitionOffset>? previous, List<PartitionOffset> current, Action<IReadOnlyCollection<PartitionOffset>> write)
+    private void Write(ref List<PartitionOffset>? written, DirectoryCheckpoint file, Func<Replica, long?> getOffset)
     {
-        if (previous is null || !previous.SequenceEqual(current))
+        var current = GetEntries(file, getOffset);
+        if (written is not null && written.SequenceEqual(current))
         {
-            write(current);
-            previous = current;
+            return;
+        }
+
+        // The list is reused, because it has megabytes if there are many partitions. After a failure, the file's contents are unknown.
+        var entries = written ?? [];
+        written = null;
+        entries.Clear();
+        entries.AddRange(current);
+        file.Write(entries);
+        written = entries;
+    }
+
+    private IEnumerable<PartitionOffset> GetEntries(DirectoryCheckpoint file, Func<Replica, long?> getOffset)
+    {
+        // A partition stops being unopened after it gets its replica, so this order cannot miss it.
+        var unopened = getUnopened?.Invoke().ToHashSet() ?? [];
+        foreach (var replica in getReplicas())
+        {
+            unopened.Remove(replica.Partition);
+            if (getOffset(replica) is { } offset)
+            {
+                yield return new PartitionOffset(replica.Partition, offset);
+            }
+        }
+
+        foreach (var partition in unopened)
+        {
+            if (file.FindLoaded(partition) is { } offset)
+            {
+                yield return new PartitionOffset(partition, offset);
+            }
         }
     }
 }

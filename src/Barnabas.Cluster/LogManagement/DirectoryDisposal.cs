@@ -1,86 +1,71 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
+/// <summary>A partition directory that is no longer wanted. Its log is abandoned.</summary>
+/// <param name="Directory">The log directory.</param>
+/// <param name="Partition">The partition.</param>
+/// <param name="Path">The partition directory.</param>
+/// <param name="DeleteDelayMs">The time until its files are deleted, or null to keep them as stray.</param>
+internal sealed record UnwantedDirectory(ReplicaDirectory Directory, TopicPartition Partition, string Path, long? DeleteDelayMs);
+
 /// <summary>
-/// Renames unwanted partition directories immediately and removes them later. Partition directories in an offline log directory are left
-/// for the next startup. Owned by the loop of <see cref="LocalReplicas"/>.
+/// Renames unwanted partition directories in batches that share a sync, and removes them later. Partition directories in an offline log
+/// directory are left for the next startup. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 {
+    // A leader change waits for at most this many renames and one sync.
+    private const int MaxBatch = 250;
+    private readonly Queue<(UnwantedDirectory Unwanted, Action? Done)> _queued = new();
     private readonly HashSet<ActionTimer> _removals = [];
+    private bool _isScheduled;
     private bool _isStopped; // read by the removal loop
 
-    /// <summary>Marks a deleted replica's directory for deletion, and removes it after a delay.</summary>
+    /// <summary>Queues a directory. <paramref name="done"/> runs once its name may be reused.</summary>
+    public void Add(UnwantedDirectory unwanted, Action? done = null)
+    {
+        _queued.Enqueue((unwanted, done));
+        Schedule();
+    }
+
+    /// <summary>Renames all queued directories now.</summary>
+    public void Flush()
+    {
+        while (_queued.Count > 0)
+        {
+            RunBatch();
+        }
+    }
+
+    /// <summary>Marks a replica's directory for deletion now, and removes it after a delay.</summary>
     public void Delete(Replica replica, long delayMs)
     {
         var directory = dependencies.Directories.GetDirectory(replica);
         directory.PartitionCount--;
-        RunDiskOperation(directory, $"deleting {replica.Partition}", () =>
-        {
-            try
-            {
-                RemoveLater(directory, directory.Files.MarkDeleted(replica.Partition, dependencies.Randomness.NextUuid()), delayMs);
-            }
-            catch (ResourceExhaustedException)
-            {
-                // The disk has no space for the longer name. Remove the directory immediately, which frees space.
-                directory.Files.Remove(replica.Log.DirectoryPath);
-            }
-        });
+        Add(new UnwantedDirectory(directory, replica.Partition, replica.Log.DirectoryPath, delayMs));
+        Flush();
     }
 
-    /// <summary>Marks a log that is not assigned to this node as stray. No data is deleted.</summary>
+    /// <summary>Queues a log that is not assigned to this node, to be marked as stray. No data is deleted.</summary>
     public void MarkStray(FoundLog found)
     {
         found.Log.Abandon();
-        MarkStray(found.Directory, new PartitionDirectory(found.Log.Partition, found.TopicId, found.Log.DirectoryPath));
+        Add(new UnwantedDirectory(found.Directory, found.Log.Partition, found.Log.DirectoryPath, null));
     }
 
-    /// <summary>Marks a replica whose log was abandoned as stray.</summary>
-    public void MarkStray(Replica replica)
-    {
-        var directory = dependencies.Directories.GetDirectory(replica);
-        directory.PartitionCount--;
-        MarkStray(directory, new PartitionDirectory(replica.Partition, replica.TopicId, replica.Log.DirectoryPath));
-    }
-
-    /// <summary>Marks an unopened partition directory as stray.</summary>
+    /// <summary>Queues an unopened partition directory, to be marked as stray.</summary>
     public void MarkStray(ReplicaDirectory directory, PartitionDirectory stray) =>
-        RunDiskOperation(directory, $"marking {stray.Partition} as stray", () =>
-        {
-            var path = directory.Files.MarkStray(stray.Path, stray.Partition, dependencies.Randomness.NextUuid());
-            dependencies.Report(
-                $"{stray.Partition} is not assigned to this node: its directory was renamed to {path}; "
-                + "delete it if its data is not needed");
-        });
+        Add(new UnwantedDirectory(directory, stray.Partition, stray.Path, null));
 
-    /// <summary>Deletes an unneeded copy of a partition.</summary>
-    public void Discard(ReplicaDirectory directory, PartitionDirectory copy) =>
-        RunDiskOperation(directory, $"deleting a copy of {copy.Partition}", () => RemoveLater(
-            directory, directory.Files.MarkDeleted(copy.Path, copy.Partition, dependencies.Randomness.NextUuid()), delayMs: 0));
-
-    private void RunDiskOperation(ReplicaDirectory directory, string operation, Action action)
+    /// <summary>Deletes an unneeded copy of a partition. Its name may be reused immediately.</summary>
+    public void Discard(ReplicaDirectory directory, PartitionDirectory copy)
     {
-        try
-        {
-            if (directory.IsOnline)
-            {
-                action();
-            }
-        }
-        catch (DiskAccessException e)
-        {
-            // Only this partition is affected. The next startup retries.
-            dependencies.Report(
-                $"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
-        }
-        catch (IOException e)
-        {
-            directory.Health.Fail(operation, e);
-        }
+        Add(new UnwantedDirectory(directory, copy.Partition, copy.Path, DeleteDelayMs: 0));
+        Flush();
     }
 
     /// <summary>Removes a renamed directory after a delay.</summary>
@@ -101,6 +86,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     /// </summary>
     public void Stop(Action stopped)
     {
+        Flush();
         foreach (var removal in _removals)
         {
             dependencies.Loop.Timers.Cancel(removal);
@@ -108,6 +94,91 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 
         Volatile.Write(ref _isStopped, true);
         dependencies.Removals.Post(new ActionTask(() => dependencies.Loop.Post(new ActionTask(stopped))));
+    }
+
+    private void Schedule()
+    {
+        if (!_isScheduled && _queued.Count > 0)
+        {
+            _isScheduled = true;
+            dependencies.Loop.Post(new ActionTask(() =>
+            {
+                _isScheduled = false;
+                RunBatch();
+                Schedule();
+            }));
+        }
+    }
+
+    private void RunBatch()
+    {
+        var batch = new List<(UnwantedDirectory Unwanted, string? Renamed, Action? Done)>();
+        while (batch.Count < MaxBatch && _queued.TryDequeue(out var next))
+        {
+            batch.Add((next.Unwanted, Rename(next.Unwanted), next.Done));
+        }
+
+        foreach (var directory in batch.Where(entry => entry.Renamed is not null).Select(entry => entry.Unwanted.Directory).Distinct())
+        {
+            RunDiskOperation(directory, $"syncing {directory.Files.Path}", directory.Files.SyncRenames);
+        }
+
+        foreach (var (unwanted, renamed, done) in batch)
+        {
+            if (renamed is not null && unwanted.DeleteDelayMs is { } delayMs)
+            {
+                RemoveLater(unwanted.Directory, renamed, delayMs);
+            }
+            else if (renamed is not null)
+            {
+                dependencies.Report(
+                    $"{unwanted.Partition} is not assigned to this node: its directory was renamed to {renamed}; "
+                    + "delete it if its data is not needed");
+            }
+
+            done?.Invoke();
+        }
+    }
+
+    // Returns the new path, or null if there is none.
+    private string? Rename(UnwantedDirectory unwanted)
+    {
+        var (directory, partition, path, delayMs) = unwanted;
+        string? renamed = null;
+        RunDiskOperation(directory, delayMs is null ? $"marking {partition} as stray" : $"deleting {partition}", () =>
+        {
+            try
+            {
+                renamed = directory.Files.SetAside(path, partition, dependencies.Randomness.NextUuid(), isDeleted: delayMs is not null);
+            }
+            catch (ResourceExhaustedException) when (delayMs is not null)
+            {
+                // The disk has no space for the longer name. Remove the directory immediately, which frees space.
+                directory.Files.Remove(path);
+            }
+        });
+        return renamed;
+    }
+
+    private void RunDiskOperation(ReplicaDirectory directory, string operation, Action action)
+    {
+        try
+        {
+            if (directory.IsOnline)
+            {
+                action();
+            }
+        }
+        catch (DiskAccessException e)
+        {
+            // Only this partition is affected. The next startup retries.
+            dependencies.Report(
+                $"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
+        }
+        catch (IOException e)
+        {
+            directory.Health.Fail(operation, e);
+        }
     }
 
     // Runs on the removal loop.

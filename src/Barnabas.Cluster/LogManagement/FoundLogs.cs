@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
@@ -10,30 +9,41 @@ namespace Barnabas.Cluster.LogManagement;
 /// <param name="Directory">The log directory.</param>
 public sealed record FoundLog(Uuid? TopicId, PartitionLog Log, ReplicaDirectory Directory);
 
-/// <summary>The logs found at startup that no replica has claimed yet. Owned by <see cref="LocalReplicas"/>.</summary>
+/// <summary>The logs found at startup that no replica has claimed yet. Owned by <see cref="ReplicaOpener"/>.</summary>
 internal sealed class FoundLogs
 {
-    private readonly HashSet<TopicPartition> _requested = [];
-    private readonly List<(ReplicaDirectory Directory, PartitionDirectory Partition)> _closed;
+    private readonly HashSet<TopicPartition> _closed = [];
+    private readonly Dictionary<TopicPartition, List<(ReplicaDirectory Directory, PartitionDirectory Partition)>> _unclaimed = [];
 
     // Keyed by directory name, regardless of topic ID.
     private readonly Dictionary<TopicPartition, List<FoundLog>> _byName = [];
 
     /// <summary>Starts with the partition directories that cannot be opened or have no readable topic ID.</summary>
-    public FoundLogs(ReplicaDirectories directories) =>
-        _closed = [.. directories.All.SelectMany(d => d.Files.Partitions.Where(p => p.Error is not null).Select(p => (d, p)))];
+    public FoundLogs(ReplicaDirectories directories)
+    {
+        foreach (var directory in directories.All)
+        {
+            foreach (var partition in directory.Files.Partitions.Where(partition => partition.Error is not null))
+            {
+                AddClosed(directory, partition);
+            }
+        }
+    }
 
     /// <summary>
     /// Whether an unopened directory may belong to the partition, in which case recreating the partition would lose data.
     /// </summary>
-    public bool IsClosed(TopicPartition name)
-    {
-        _requested.Add(name);
-        return _closed.Exists(d => d.Partition.Partition == name);
-    }
+    public bool IsClosed(TopicPartition name) => _closed.Contains(name);
+
+    /// <summary>Keeps the unopened directories with this name from being drained, because the partition is assigned to this node.</summary>
+    public void KeepClosed(TopicPartition name) => _unclaimed.Remove(name);
 
     /// <summary>Adds a directory that could not be opened.</summary>
-    public void AddClosed(ReplicaDirectory directory, PartitionDirectory partition) => _closed.Add((directory, partition));
+    public void AddClosed(ReplicaDirectory directory, PartitionDirectory partition)
+    {
+        _closed.Add(partition.Partition);
+        _unclaimed[partition.Partition] = [.. _unclaimed.GetValueOrDefault(partition.Partition, []), (directory, partition)];
+    }
 
     public void Add(FoundLog found)
     {
@@ -66,10 +76,10 @@ internal sealed class FoundLogs
     /// <summary>Passes all unclaimed logs and directories to the callbacks.</summary>
     public void Drain(Action<FoundLog> stray, Action<ReplicaDirectory, PartitionDirectory> closed)
     {
-        foreach (var (directory, partition) in _closed.Where(d => !_requested.Contains(d.Partition.Partition)).ToList())
+        foreach (var (directory, partition) in _unclaimed.Values.SelectMany(directories => directories))
         {
             closed(directory, partition);
-            _closed.Remove((directory, partition));
+            _closed.Remove(partition.Partition);
         }
 
         foreach (var found in _byName.Values.SelectMany(logs => logs))
@@ -77,6 +87,8 @@ internal sealed class FoundLogs
             stray(found);
         }
 
+        _unclaimed.Clear();
         _byName.Clear();
+        _byName.TrimExcess();
     }
 }

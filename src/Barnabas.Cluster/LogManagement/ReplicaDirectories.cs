@@ -42,7 +42,7 @@ public sealed class ReplicaDirectories(
     /// <param name="assigned">The directory ID in the metadata.</param>
     /// <param name="canReplicate">Whether other brokers have all of the replica's data, so that it may be recreated after a disk
     /// replacement.</param>
-    internal ReplicaDirectory? ChooseDirectory(Uuid assigned, bool canReplicate)
+    internal ReplicaDirectory? ChooseDirectory(Uuid assigned, Func<bool> canReplicate)
     {
         if (Find(assigned) is { } named)
         {
@@ -50,8 +50,8 @@ public sealed class ReplicaDirectories(
         }
 
         // If a replica that is marked as lost is in no directory and all directories are readable, the operator has removed it.
-        var isAbsent = (canReplicate || assigned == DirectoryIds.Lost) && AreAllOnline;
-        return isAbsent || assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating ? FindLeastLoaded() : null;
+        var isNew = assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating;
+        return isNew || ((assigned == DirectoryIds.Lost || canReplicate()) && AreAllOnline) ? FindLeastLoaded() : null;
     }
 
     private ReplicaDirectory? FindLeastLoaded()

@@ -6,42 +6,8 @@ using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.Partitions;
-
-/// <summary>The dependencies of <see cref="LocalReplicas"/>.</summary>
-public sealed record LocalReplicasDependencies
-{
-    public required int NodeId { get; init; }
-
-    /// <summary>A loop on the background pool, because creating, opening and renaming logs blocks.</summary>
-    public required Loop Loop { get; init; }
-
-    /// <summary>
-    /// A separate loop that removes deleted partitions' files. Removal can take minutes and must not delay leader changes.
-    /// </summary>
-    public required Loop Removals { get; init; }
-
-    /// <summary>The log directories.</summary>
-    public required ReplicaDirectories Directories { get; init; }
-
-    /// <summary>Moves replicas between directories.</summary>
-    public required ReplicaMoves Moves { get; init; }
-
-    /// <summary>Reports replicas whose directory differs from the metadata to the controller. Called on <see cref="Loop"/>.</summary>
-    public Action<IReadOnlyList<ReplicaAssignment>> Assign { get; init; } = _ => { };
-
-    /// <summary>Returns the effective configuration of a topic.</summary>
-    public required Func<MetadataImage, string, LogConfig> GetConfig { get; init; }
-
-    /// <summary>Returns the effective <c>unclean.leader.election.enable</c> of a topic.</summary>
-    public Func<MetadataImage, string, bool> AllowsUncleanElection { get; init; } = (_, _) => false;
-
-    /// <summary>Generates the names of stray and deleted directories. Owned by the loop.</summary>
-    public required Randomness Randomness { get; init; }
-
-    /// <summary>Reports a message to the operator.</summary>
-    public required Action<string> Report { get; init; }
-}
 
 /// <summary>
 /// Reconciles this node's replicas with the metadata: opens and creates logs, applies leader and configuration changes, and removes deleted
@@ -53,14 +19,13 @@ public sealed class LocalReplicas
     private static readonly ReplicaFailure Deleted = new(ErrorCode.UnknownTopicOrPartition, "the topic was deleted");
     private static readonly ReplicaFailure Reassigned = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
     private readonly LocalReplicasDependencies _dependencies;
-    private readonly FoundLogs _found;
-
-    // Partitions whose directory is about to be renamed, with the actions that wait to reuse the name.
-    private readonly Dictionary<TopicPartition, Action?> _removing = [];
-    private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // creation failed, was reported, and will be retried
+    private readonly BusyNames _busy = new();
     private readonly ChangeRounds _rounds;
-    private readonly DiskTaskQueue _diskTasks;
     private readonly DirectoryDisposal _disposal;
+    private readonly ReplicaOpener _opener;
+
+    // The replicas of a topic share one configuration object. Cleared with every metadata change.
+    private readonly Dictionary<string, LogConfig> _configs = new(StringComparer.Ordinal);
     private MetadataImage _image = MetadataImage.Empty;
     private bool _isStopping;
 
@@ -72,9 +37,9 @@ public sealed class LocalReplicas
         _dependencies = dependencies;
         _rounds = new ChangeRounds(dependencies.Loop);
         _disposal = new DirectoryDisposal(dependencies);
-        _found = new FoundLogs(dependencies.Directories);
         Assignments = new DirectoryAssignments(dependencies, () => _image);
-        _diskTasks = new DiskTaskQueue(dependencies.Loop, Assignments.Flush);
+        Placer = new ReplicaPlacer(dependencies, Assignments, () => _image);
+        _opener = new ReplicaOpener(this, _disposal, _busy, dependencies);
         Moves = new LocalMoves(this, _disposal, dependencies);
         foreach (var directory in dependencies.Directories.All)
         {
@@ -88,6 +53,12 @@ public sealed class LocalReplicas
     /// <summary>The directory assignments to report to the controller. Use only on the owning loop.</summary>
     internal DirectoryAssignments Assignments { get; }
 
+    /// <summary>Use only on the owning loop.</summary>
+    internal ReplicaPlacer Placer { get; }
+
+    /// <summary>The latest applied metadata. Use only on the owning loop.</summary>
+    internal MetadataImage Image => _image;
+
     /// <summary>The lookup table for request handlers.</summary>
     public ReplicaTable Table { get; } = new();
 
@@ -95,15 +66,11 @@ public sealed class LocalReplicas
     public event Action<Replica, bool>? Changed;
 
     /// <summary>
-    /// Creates the replicas from the logs found at startup and the first image. <paramref name="done"/> runs on the owning loop.
+    /// Creates the replicas from the logs found at startup and the first image. <paramref name="done"/> runs on the owning loop. The image
+    /// must assign the <paramref name="recovering"/> logs to this node, and no other directory may have their names.
     /// </summary>
-    public void Start(IReadOnlyList<FoundLog> logs, MetadataImage image, Action done) => Post(() =>
+    public void Start(IReadOnlyList<FoundLog> logs, IReadOnlyList<RecoveringLog> recovering, MetadataImage image, Action done) => Post(() =>
     {
-        foreach (var log in logs)
-        {
-            _found.Add(log);
-        }
-
         foreach (var directory in _dependencies.Directories.All)
         {
             foreach (var leftover in directory.Files.PendingDeletions)
@@ -115,39 +82,37 @@ public sealed class LocalReplicas
         _image = image;
         KeepCheckpoints();
         var round = _rounds.Begin(image.EndOffset);
-        foreach (var topic in image.Topics.All)
+        _opener.Start(logs, recovering, () =>
         {
-            for (var i = 0; i < topic.Partitions.Length; i++)
-            {
-                if (topic.Partitions[i].Replicas.Contains(_dependencies.NodeId))
-                {
-                    Add(topic, i);
-                }
-            }
-        }
-
-        _found.Drain(_disposal.MarkStray, _disposal.MarkStray);
-        Assignments.Flush();
-        Moves.Resume();
-        var startupDeltas = _startupDeltas!;
-        _startupDeltas = null;
-        startupDeltas.ForEach(Apply);
-        round.Done();
-        done();
+            Assignments.Flush();
+            Moves.Resume();
+            var startupDeltas = _startupDeltas!;
+            _startupDeltas = null;
+            startupDeltas.ForEach(Apply);
+            round.Done();
+            done();
+        });
     });
 
     /// <summary>
     /// Marks a partition directory that cannot be opened. The partition is not recreated, and this replica stays offline. Call from any
-    /// thread, before <see cref="Start"/>.
+    /// thread, before <see cref="Start"/> or instead of <see cref="AddRecovered"/>.
     /// </summary>
     public void AddUnopened(ReplicaDirectory directory, PartitionDirectory partition) =>
-        Post(() => _found.AddClosed(directory, partition));
+        Post(() => _opener.OnUnopened(directory, partition));
+
+    /// <summary>Adds a log that was still being recovered at startup. Call from any thread, before <see cref="Stop"/>.</summary>
+    public void AddRecovered(RecoveringLog recovering, PartitionLog log) => Post(() => _opener.OnRecovered(recovering, log));
 
     /// <summary>Applies a metadata change. Call from any thread, in order.</summary>
     public void OnMetadata(MetadataDelta delta) => Post(() => Apply(delta));
 
     /// <summary>Runs <paramref name="done"/> on the owning loop once the image that ends at <paramref name="offset"/> is applied.</summary>
-    public void WhenApplied(long offset, Action done) => Post(() => _rounds.WhenApplied(offset, done));
+    /// <param name="offset">The metadata offset.</param>
+    /// <param name="topics">The topics whose new partitions must also have been created, or null for all.</param>
+    /// <param name="done">The action.</param>
+    public void WhenApplied(long offset, IReadOnlySet<string>? topics, Action done) =>
+        Post(() => _rounds.WhenApplied(offset, () => _opener.Creations.WhenCreated(offset, topics, done)));
 
     /// <summary>
     /// Stops applying changes. <paramref name="stopped"/> runs on the owning loop once no disk operation remains. Pending deletions and
@@ -156,7 +121,7 @@ public sealed class LocalReplicas
     public void Stop(Action stopped) => Post(() =>
     {
         _isStopping = true;
-        _rounds.WhenIdle(() => _disposal.Stop(stopped));
+        _opener.Creations.Stop(() => _rounds.WhenIdle(() => _disposal.Stop(stopped)));
     });
 
     /// <summary>
@@ -208,27 +173,35 @@ public sealed class LocalReplicas
         }
 
         _image = delta.After;
+        _configs.Clear();
         var round = _rounds.Begin(delta.After.EndOffset);
+        var missing = new List<MissingPartitions>();
         foreach (var id in delta.ChangedTopics)
         {
             var before = delta.Before.Topics.Find(id);
             if (delta.After.Topics.Find(id) is { } topic)
             {
-                ApplyTopic(before, topic, delta.IsFromSnapshot, round);
+                _opener.Add(missing, topic, ApplyTopic(before, topic, delta.IsFromSnapshot, round));
             }
             else if (before is not null)
             {
-                RemoveTopic(before, delta.IsFromSnapshot, round);
+                for (var i = 0; i < before.Partitions.Length; i++)
+                {
+                    Remove(before, i, Deleted, delta.IsFromSnapshot, round);
+                }
             }
         }
 
-        ApplyConfigs(delta, round);
+        ApplyConfigs(delta, round, missing);
+        _opener.Creations.Add(delta.After.EndOffset, missing);
         Assignments.Flush();
         round.Done();
     }
 
-    private void ApplyTopic(TopicImage? before, TopicImage topic, bool keepsFiles, ChangeRound round)
+    // Returns the changed partitions that need a replica.
+    private List<int> ApplyTopic(TopicImage? before, TopicImage topic, bool keepsFiles, ChangeRound round)
     {
+        var missing = new List<int>();
         for (var i = 0; i < topic.Partitions.Length; i++)
         {
             var partition = topic.Partitions[i];
@@ -237,30 +210,28 @@ public sealed class LocalReplicas
                 continue;
             }
 
-            var replica = Table.Find(topic.Id, i);
-            if (!partition.Replicas.Contains(_dependencies.NodeId))
+            if (!IsLocal(topic, i))
             {
-                if (replica is not null)
-                {
-                    Remove(replica, Reassigned, keepsFiles, round);
-                }
+                Remove(topic, i, Reassigned, keepsFiles, round);
             }
-            else if (replica is null)
+            else if (Table.Find(topic.Id, i) is not { } replica)
             {
-                QueueAdd(topic, i, round);
+                missing.Add(i);
             }
             else
             {
                 UpdateState(replica, ReplicaState.From(partition, replica.State.Config, _dependencies.NodeId), round);
                 if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
-                    ReportDirectory(replica, partition);
+                    Placer.ReportDirectory(replica, partition);
                 }
             }
         }
+
+        return missing;
     }
 
-    private void ApplyConfigs(MetadataDelta delta, ChangeRound round)
+    private void ApplyConfigs(MetadataDelta delta, ChangeRound round, List<MissingPartitions> missing)
     {
         foreach (var resource in delta.ChangedConfigs)
         {
@@ -272,7 +243,7 @@ public sealed class LocalReplicas
             };
             foreach (var topic in topics)
             {
-                var config = _dependencies.GetConfig(delta.After, topic.Name);
+                var (config, indexes) = (GetConfig(topic.Name), new List<int>());
                 for (var i = 0; i < topic.Partitions.Length; i++)
                 {
                     if (Table.Find(topic.Id, i) is { } replica)
@@ -280,158 +251,18 @@ public sealed class LocalReplicas
                         UpdateState(replica, ReplicaState.From(topic.Partitions[i], config, _dependencies.NodeId), round);
                         if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                         {
-                            ReportDirectory(replica, topic.Partitions[i]);
+                            Placer.ReportDirectory(replica, topic.Partitions[i]);
                         }
                     }
                     else if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing
-                        && MayLackRecords(topic.Name, topic.Partitions[i]))
+                        && Placer.MayLackRecords(topic.Name, topic.Partitions[i]))
                     {
-                        QueueAdd(topic, i, round);
+                        indexes.Add(i);
                     }
                 }
+
+                _opener.Add(missing, topic, indexes);
             }
-        }
-    }
-
-    private void QueueAdd(TopicImage topic, int partition, ChangeRound round)
-    {
-        var name = new TopicPartition(topic.Name, partition);
-        round.Begin();
-        _diskTasks.Add(AddOrWait);
-
-        // A topic that was recreated with the same name waits until the old directory has been renamed.
-        void AddOrWait()
-        {
-            if (_removing.TryGetValue(name, out var waiting))
-            {
-                _removing[name] = waiting + (() => _diskTasks.Add(AddOrWait));
-                return;
-            }
-
-            if (!_isStopping && FindIfMissing(topic.Id, partition) is { } current)
-            {
-                Add(current, partition);
-            }
-
-            round.Done();
-        }
-    }
-
-    // A queued partition may since have been deleted or reassigned.
-    private TopicImage? FindIfMissing(Uuid topicId, int partition) => Table.Find(topicId, partition) is null
-        && _image.Topics.Find(topicId) is { } topic && topic.Partitions[partition].Replicas.Contains(_dependencies.NodeId) ? topic : null;
-
-    private void OnRemoved(TopicPartition partition) => (_removing.Remove(partition, out var waiting) ? waiting : null)?.Invoke();
-
-    private void Add(TopicImage topic, int partition)
-    {
-        var name = new TopicPartition(topic.Name, partition);
-        var assigned = topic.Partitions[partition].GetDirectory(_dependencies.NodeId);
-
-        // Other logs with this name belong to another topic ID, or were abandoned before their topic ID was written.
-        var found = _found.Claim(name, topic.Id, assigned, _disposal.MarkStray);
-        var isClosed = _found.IsClosed(name);
-        if (found is null && isClosed)
-        {
-            Assignments.AddOffline(topic.Id, partition, assigned, DirectoryIds.Lost);
-            return;
-        }
-
-        var mayLackRecords = found is null && MayLackRecords(topic.Name, topic.Partitions[partition]);
-        if ((found?.Directory ?? Moves.TakePreferredDirectory(name)
-            ?? _dependencies.Directories.ChooseDirectory(assigned, mayLackRecords)) is not { } directory)
-        {
-            ReportMissing(name, topic.Id, assigned);
-            return;
-        }
-
-        var state = ReplicaState.From(topic.Partitions[partition], _dependencies.GetConfig(_image, topic.Name), _dependencies.NodeId);
-        try
-        {
-            var log = found?.Log ?? (directory.Id == assigned ? RestoreStray(directory, name, topic.Id, state.Config) : null)
-                ?? directory.Files.CreateLog(name, topic.Id, state.Config, _dependencies.Loop.NowWallMs).Log;
-            var highWatermark = found is null ? 0 : directory.Files.GetHighWatermark(name);
-            var replica =
-                new Replica(directory.Shards.GetShard(topic.Id, partition), topic.Id, log, highWatermark, _dependencies.NodeId, state);
-            directory.PartitionCount++;
-            Table.Add(replica);
-            replica.Shard.Loop.Post(new ActionTask(replica.Begin));
-            Changed?.Invoke(replica, true);
-            ReportDirectory(replica, topic.Partitions[partition]);
-            _delayed.Remove((topic.Id, partition));
-        }
-        catch (ResourceExhaustedException e)
-        {
-            directory.Health.OnResourceExhausted(e);
-            if (_delayed.Add((topic.Id, partition)))
-            {
-                _dependencies.Report($"cannot create {name} yet, and will retry: {e.Message}");
-            }
-
-            _dependencies.Loop.Timers.Set(new ActionTimer(() => RetryAdd(topic.Id, partition)), _dependencies.Loop.NowUs + RetryUs);
-        }
-        catch (IOException e)
-        {
-            directory.Health.Fail($"opening {name}", e);
-        }
-    }
-
-    // An earlier startup may have marked the partition as stray because it started with outdated metadata.
-    private PartitionLog? RestoreStray(ReplicaDirectory directory, TopicPartition name, Uuid topicId, LogConfig config)
-    {
-        if (_startupDeltas is null || directory.Files.RestoreStray(name, topicId, config, _dependencies.Loop.NowWallMs) is not { } restored)
-        {
-            return null;
-        }
-
-        _dependencies.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
-        return restored.Log;
-    }
-
-    // Whether this broker may report a replica that is empty or outdated. Once reported, the replica can be elected, and the other replicas
-    // then truncate to match it. That is acceptable only if it is outside the ISR or unclean elections are enabled.
-    private bool MayLackRecords(string topic, PartitionImage partition) =>
-        partition.CanBeReplicatedTo(_dependencies.NodeId) || _dependencies.AllowsUncleanElection(_image, topic);
-
-    private void ReportDirectory(Replica replica, PartitionImage partition)
-    {
-        var assigned = partition.GetDirectory(_dependencies.NodeId);
-        if (assigned != DirectoryIds.Outdated || MayLackRecords(replica.Partition.Topic, partition))
-        {
-            Assignments.Add(replica, _dependencies.Directories.GetDirectory(replica), assigned);
-        }
-    }
-
-    private void ReportMissing(TopicPartition name, Uuid topicId, Uuid assigned)
-    {
-        if (!_dependencies.Directories.AreAllOnline)
-        {
-            _dependencies.Report(
-                $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
-            return;
-        }
-
-        Assignments.AddOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
-        if (assigned != DirectoryIds.Missing || _startupDeltas is not null)
-        {
-            _dependencies.Report(
-                $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
-                + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
-                + $"--topic {name.Topic} --partition {name.Partition}'");
-        }
-    }
-
-    private void RetryAdd(Uuid topicId, int partition)
-    {
-        if (!_isStopping && FindIfMissing(topicId, partition) is { } topic)
-        {
-            var round = _rounds.Begin(_image.EndOffset);
-            QueueAdd(topic, partition, round);
-            round.Done();
-        }
-        else
-        {
-            _delayed.Remove((topicId, partition));
         }
     }
 
@@ -469,69 +300,77 @@ public sealed class LocalReplicas
         Changed?.Invoke(replica, true);
     }
 
-    private void RemoveTopic(TopicImage topic, bool keepsFiles, ChangeRound round)
-    {
-        for (var i = 0; i < topic.Partitions.Length; i++)
-        {
-            if (Table.Find(topic.Id, i) is { } replica)
-            {
-                Remove(replica, Deleted, keepsFiles, round);
-            }
-        }
-    }
-
     // Files are deleted only for a committed record. If a snapshot lacks the replica, its files are kept as stray, because the snapshot may
     // come from controllers that were restored from an old backup.
-    private void Remove(Replica replica, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
+    private void Remove(TopicImage topic, int index, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
     {
         _dependencies.Loop.CheckOwned();
+        if (Table.Find(topic.Id, index) is not { } replica)
+        {
+            _opener.FindRecovering(topic, index)?.IsDeleted = !keepsFiles;
+            return;
+        }
+
         Table.Remove(replica);
         Changed?.Invoke(replica, false);
-        _removing.Add(replica.Partition, null);
+        _busy.Add(replica.Partition);
         round.Begin();
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
             // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
             replica.Fail(reason);
-            var delayMs = replica.State.Config.FileDeleteDelayMs;
             replica.Log.Abandon();
-
-            // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
-            replica.Shard.Maintenance.AfterLogRemoved(replica.Log, () => Post(() => _diskTasks.Add(() =>
-            {
-                if (keepsFiles)
-                {
-                    _disposal.MarkStray(replica);
-                }
-                else
-                {
-                    _disposal.Delete(replica, delayMs);
-                }
-
-                // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now
-                // offline.
-                Moves.WhenEnded(replica.Partition, () =>
-                {
-                    OnRemoved(replica.Partition);
-                    round.Done();
-                });
-            })));
+            DisposeOf(replica.Log, replica.Shard, _dependencies.Directories.GetDirectory(replica), !keepsFiles, round);
         }));
+    }
+
+    /// <summary>Renames the directory of an abandoned log, then releases its name and ends one part of the round. Thread-safe.</summary>
+    internal void DisposeOf(PartitionLog log, PartitionShard shard, ReplicaDirectory directory, bool isDeleted, ChangeRound round) =>
+
+        // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
+        shard.Maintenance.AfterLogRemoved(log, () => Post(() =>
+        {
+            directory.PartitionCount--;
+            long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;
+            var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs);
+
+            // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now offline.
+            _disposal.Add(unwanted, () => Moves.WhenEnded(log.Partition, () =>
+            {
+                _busy.Release(log.Partition);
+                round.Done();
+            }));
+        }));
+
+    /// <summary>Returns whether the partition is assigned to this node.</summary>
+    internal bool IsLocal(TopicImage topic, int index) => topic.Partitions[index].Replicas.Contains(_dependencies.NodeId);
+
+    /// <summary>Returns the current configuration of a topic.</summary>
+    internal LogConfig GetConfig(string topic) =>
+        _configs.TryGetValue(topic, out var config) ? config : _configs[topic] = _dependencies.GetConfig(_image, topic);
+
+    /// <summary>Creates and publishes the replica of a log, for a partition that is assigned to this node.</summary>
+    internal void Open(Uuid topicId, PartitionLog log, ReplicaDirectory directory, long highWatermark, Replica? replaced = null)
+    {
+        var index = log.Partition.Partition;
+        var partition = _image.Topics.Find(topicId)!.Partitions[index];
+        var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
+        var replica = new Replica(directory.Shards.GetShard(topicId, index), topicId, log, highWatermark, _dependencies.NodeId, state);
+        Table.Add(replica);
+        replica.Shard.Loop.Post(new ActionTask(replica.Begin));
+        if (replaced is not null)
+        {
+            Changed?.Invoke(replaced, false);
+        }
+
+        Changed?.Invoke(replica, true);
+        Placer.ReportDirectory(replica, partition);
     }
 
     /// <summary>Replaces an offline replica with a new object for the same or another log, possibly on another shard.</summary>
     internal void Replace(Replica old, PartitionLog log, ReplicaDirectory directory)
     {
-        var index = old.Partition.Partition;
-        var partition = _image.Topics.Find(old.TopicId)!.Partitions[index];
-        var state = ReplicaState.From(partition, _dependencies.GetConfig(_image, old.Partition.Topic), _dependencies.NodeId);
-        var replica = new Replica(
-            directory.Shards.GetShard(old.TopicId, index), old.TopicId, log, old.View.HighWatermark, _dependencies.NodeId, state);
-        Table.Add(replica);
-        replica.Shard.Loop.Post(new ActionTask(replica.Begin));
-        Changed?.Invoke(old, false);
-        Changed?.Invoke(replica, true);
-        ReportDirectory(replica, partition);
+        Open(old.TopicId, log, directory, old.View.HighWatermark, old);
         Assignments.Flush();
     }
 }

@@ -443,15 +443,18 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Closes the log cleanly. Blocks; call on a background thread after <see cref="Fail"/>.</summary>
-    public void CloseLog()
+    /// <summary>
+    /// Closes the logs of replicas cleanly, with <see cref="PartitionLog.CloseAll"/>. Blocks; call on a background thread after
+    /// <see cref="Fail"/>.
+    /// </summary>
+    public static void CloseLogs(IReadOnlyList<Replica> replicas, bool omitsSmallIndexes = false)
     {
-        Check.That(_failure is not null);
-        _log.Close();
+        Check.That(replicas.All(replica => replica._failure is not null));
+        PartitionLog.CloseAll([.. replicas.Select(replica => replica._log)], omitsSmallIndexes);
     }
 
     /// <summary>
-    /// Releases the log's files without flushing, for a failed directory. Has the same preconditions as <see cref="CloseLog"/>.
+    /// Releases the log's files without flushing, for a failed directory. Has the same preconditions as <see cref="CloseLogs"/>.
     /// </summary>
     public void AbandonLog()
     {

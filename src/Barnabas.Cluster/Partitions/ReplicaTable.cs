@@ -5,12 +5,12 @@ using Barnabas.Cluster.LogManagement;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// One topic's local replicas, in a copy-on-write array indexed by partition, so that any thread can read it. Owned by the
-/// <see cref="ReplicaTable"/>.
+/// One topic's local replicas, in an array indexed by partition. Owned by the <see cref="ReplicaTable"/>; any thread may read it.
 /// </summary>
 public sealed class TopicReplicas(string name, Uuid id)
 {
     private Replica?[] _replicas = [];
+    private int _count;
 
     public string Name { get; } = name;
 
@@ -20,7 +20,7 @@ public sealed class TopicReplicas(string name, Uuid id)
     public Replica? Find(int partition)
     {
         var replicas = Volatile.Read(ref _replicas);
-        return (uint)partition < (uint)replicas.Length ? replicas[partition] : null;
+        return (uint)partition < (uint)replicas.Length ? Volatile.Read(ref replicas[partition]) : null;
     }
 
     /// <summary>All local replicas, in partition order. Thread-safe.</summary>
@@ -28,15 +28,19 @@ public sealed class TopicReplicas(string name, Uuid id)
 
     internal byte[] NameUtf8 { get; } = Encoding.UTF8.GetBytes(name);
 
-    internal bool IsEmpty => !_replicas.Any(r => r is not null);
+    internal bool IsEmpty => _count == 0;
 
     internal void Set(int partition, Replica? replica)
     {
         var replicas = _replicas;
-        var copy = new Replica?[Math.Max(replicas.Length, partition + 1)];
-        replicas.CopyTo(copy, 0);
-        copy[partition] = replica;
-        Volatile.Write(ref _replicas, copy);
+        if (partition >= replicas.Length)
+        {
+            Array.Resize(ref replicas, Math.Max(2 * replicas.Length, partition + 1));
+        }
+
+        _count += (replica is null ? 0 : 1) - (replicas[partition] is null ? 0 : 1);
+        Volatile.Write(ref replicas[partition], replica);
+        Volatile.Write(ref _replicas, replicas);
     }
 }
 
@@ -49,6 +53,9 @@ public sealed class ReplicaTable
     private const int Buckets = 1024;
     private readonly TopicReplicas[]?[] _byName = new TopicReplicas[]?[Buckets];
     private readonly TopicReplicas[]?[] _byId = new TopicReplicas[]?[Buckets];
+
+    // Replaced after every change, so that a list that a reader built concurrently is not used again.
+    private Snapshots _snapshots = new();
 
     /// <summary>Finds a topic by its UTF-8 name, as it appears in a request.</summary>
     public bool TryFind(ReadOnlySpan<byte> nameUtf8, [MaybeNullWhen(false)] out TopicReplicas topic)
@@ -86,23 +93,16 @@ public sealed class ReplicaTable
 
     public Replica? Find(Uuid topicId, int partition) => TryFind(topicId, out var topic) ? topic.Find(partition) : null;
 
-    /// <summary>Returns all replicas, ordered by topic name and partition.</summary>
-    public IReadOnlyList<Replica> Snapshot()
+    /// <summary>Returns all replicas, ordered by topic name and partition. The list is reused until the table changes.</summary>
+    public IReadOnlyList<Replica> Snapshot() => GetAll(Volatile.Read(ref _snapshots));
+
+    /// <summary>Like <see cref="Snapshot()"/>, for the replicas in one log directory.</summary>
+    public IReadOnlyList<Replica> Snapshot(DirectoryHealth directory)
     {
-        var topics = new List<TopicReplicas>();
-        for (var i = 0; i < Buckets; i++)
-        {
-            if (Volatile.Read(ref _byId[i]) is { } bucket)
-            {
-                topics.AddRange(bucket);
-            }
-        }
-
-        return [.. topics.OrderBy(t => t.Name, StringComparer.Ordinal).SelectMany(t => t.All)];
+        var snapshots = Volatile.Read(ref _snapshots);
+        return (snapshots.ByDirectory ??= GetAll(snapshots).GroupBy(replica => replica.Shard.Health)
+            .ToDictionary(replicas => replicas.Key, replicas => replicas.ToArray())).GetValueOrDefault(directory, []);
     }
-
-    /// <summary>Returns the replicas in one log directory, ordered by topic name and partition.</summary>
-    public IReadOnlyList<Replica> Snapshot(DirectoryHealth directory) => [.. Snapshot().Where(r => r.Shard.Health == directory)];
 
     internal void Add(Replica replica)
     {
@@ -113,10 +113,13 @@ public sealed class ReplicaTable
             topic.Set(partition.Partition, replica);
             AddToBucket(_byId, GetBucket(topic.Id), topic);
             AddToBucket(_byName, GetBucket(topic.NameUtf8), topic);
-            return;
+        }
+        else
+        {
+            topic.Set(partition.Partition, replica);
         }
 
-        topic.Set(partition.Partition, replica);
+        Volatile.Write(ref _snapshots, new Snapshots());
     }
 
     internal void Remove(Replica replica)
@@ -132,7 +135,15 @@ public sealed class ReplicaTable
             RemoveFromBucket(_byId, GetBucket(topic.Id), topic);
             RemoveFromBucket(_byName, GetBucket(topic.NameUtf8), topic);
         }
+
+        Volatile.Write(ref _snapshots, new Snapshots());
     }
+
+    private Replica[] GetAll(Snapshots snapshots) => snapshots.All ??=
+    [
+        .. Enumerable.Range(0, Buckets).SelectMany(bucket => Volatile.Read(ref _byId[bucket]) ?? [])
+            .OrderBy(topic => topic.Name, StringComparer.Ordinal).SelectMany(topic => topic.All),
+    ];
 
     // Newest first, so that a recreated topic is found before the remains of the deleted topic.
     private static void AddToBucket(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
@@ -153,5 +164,13 @@ public sealed class ReplicaTable
         }
 
         return (int)(hash % Buckets);
+    }
+
+    /// <summary>The lists that readers have built since the last change. Thread-safe, because any reader's result will do.</summary>
+    private sealed class Snapshots
+    {
+        public Replica[]? All { get; set; }
+
+        public Dictionary<DirectoryHealth, Replica[]>? ByDirectory { get; set; }
     }
 }

@@ -22,6 +22,7 @@ internal static class DirectoryListing
     {
         var (partitions, futures) = (new List<PartitionDirectory>(), new List<PartitionDirectory>());
         var (pendingDeletions, strays) = (new List<string>(), new List<string>());
+        var topic = "";
         foreach (var entry in disk.List(path))
         {
             var full = Path.Join(path, entry.Name);
@@ -41,7 +42,8 @@ internal static class DirectoryListing
             else if (TopicPartition.TryParse(StripFutureSuffix(entry.Name), out var partition))
             {
                 var list = entry.Name.EndsWith(FutureSuffix, StringComparison.Ordinal) ? futures : partitions;
-                list.Add(ReadPartitionDirectory(disk, partition, full));
+                topic = partition.Topic == topic ? topic : partition.Topic; // The partitions of a topic share one string.
+                list.Add(ReadPartitionDirectory(disk, partition with { Topic = topic }, full));
             }
             else
             {

@@ -42,7 +42,6 @@ public sealed class LogDirectory : IDisposable
     private readonly DirectoryLock _lock;
     private readonly bool _isIdNew;
     private readonly IReadOnlyList<string> _strays;
-    private readonly Dictionary<TopicPartition, long> _recoveryPoints, _logStarts, _highWatermarks, _cleanerOffsets;
 
     private LogDirectory(IDisk disk, string path, DirectoryLock directoryLock, Uuid newDirectoryId)
     {
@@ -53,10 +52,10 @@ public sealed class LogDirectory : IDisposable
             ?? throw new LogDirectoryException($"{path} has no {MetaProperties.FileName}: format it first");
         _isIdNew = Meta.DirectoryId is null;
         Meta = Meta with { DirectoryId = Meta.DirectoryId ?? newDirectoryId };
-        _recoveryPoints = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.RecoveryPoints));
-        _logStarts = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.LogStarts));
-        _highWatermarks = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.HighWatermarks));
-        _cleanerOffsets = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.CleanerOffsets));
+        RecoveryPoints = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.RecoveryPoints));
+        LogStarts = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.LogStarts));
+        HighWatermarks = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.HighWatermarks));
+        CleanerOffsets = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.CleanerOffsets));
         var found = DirectoryListing.Read(disk, path);
         Partitions = found.Partitions;
         Futures = found.Futures;
@@ -83,6 +82,18 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>The broker epoch at the last clean shutdown, or -1.</summary>
     public long PreviousBrokerEpoch { get; }
+
+    /// <summary>The recovery points. The file must include every log in the directory.</summary>
+    public DirectoryCheckpoint RecoveryPoints { get; }
+
+    /// <summary>The log start offsets, only of logs that start after the base offset of their first segment.</summary>
+    public DirectoryCheckpoint LogStarts { get; }
+
+    /// <summary>The high watermarks of every log except the metadata log.</summary>
+    public DirectoryCheckpoint HighWatermarks { get; }
+
+    /// <summary>The cleaner offsets, only of logs that have been compacted.</summary>
+    public DirectoryCheckpoint CleanerOffsets { get; }
 
     /// <summary>The partition directories found at startup.</summary>
     public IReadOnlyList<PartitionDirectory> Partitions { get; }
@@ -192,19 +203,39 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false) =>
         OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic, canRefetch);
 
+    /// <summary>Returns how many bytes the recovery of a log has to scan after a crash.</summary>
+    public long GetUnflushedBytes(PartitionDirectory found)
+    {
+        var (recoveryPoint, bytes) = (RecoveryPoints.FindLoaded(found.Partition) ?? 0, 0L);
+        foreach (var entry in _disk.List(found.Path))
+        {
+            if (SegmentNames.TryParse(entry.Name, SegmentNames.Data, out var baseOffset))
+            {
+                bytes = entry.Length + (baseOffset > recoveryPoint ? bytes : 0);
+            }
+        }
+
+        return bytes;
+    }
+
     /// <summary>Creates the directory of a new partition, with its topic ID and an empty log.</summary>
     public OpenedLog CreateLog(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs) =>
-        Create(partition.ToString(), partition, topicId, config, 0, nowMs);
+        CreateLogs([new NewLog(partition, topicId, config)], nowMs)[0];
+
+    /// <summary>Like <see cref="CreateLog"/>, for many partitions that share their syncs. Returns all logs in order, or throws.</summary>
+    public IReadOnlyList<OpenedLog> CreateLogs(IReadOnlyList<NewLog> logs, long nowMs) =>
+        LogCreation.Run(_disk, Path, [.. logs.Select(log => (log.Partition.ToString(), log))], startOffset: 0, nowMs);
 
     /// <summary>
     /// Creates the <c>-future</c> directory for a partition that moves here, with an empty log that starts at
     /// <paramref name="startOffset"/>.
     /// </summary>
     public OpenedLog CreateFuture(
-        TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs) =>
-        Create(
-            DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix), partition, topicId, config, startOffset,
-            nowMs);
+        TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs)
+    {
+        var name = DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix);
+        return LogCreation.Run(_disk, Path, [(name, new NewLog(partition, topicId, config))], startOffset, nowMs)[0];
+    }
 
     /// <summary>
     /// Opens a future log found at startup. The previous shutdown must have been clean, because a future log is fully synced only when it
@@ -248,51 +279,17 @@ public sealed class LogDirectory : IDisposable
         });
     }
 
-    /// <summary>Whether the cleaner checkpoint had entries at startup.</summary>
-    public bool HadCleanerOffsets => _cleanerOffsets.Count > 0;
-
-    /// <summary>Returns the checkpointed high watermark as of startup, or 0.</summary>
-    public long GetHighWatermark(TopicPartition partition) => _highWatermarks.GetValueOrDefault(partition);
-
     /// <summary>
     /// Removes the checkpoint entries of partitions that are not in <paramref name="partitions"/>, so that a new log with the same name
     /// does not inherit their offsets. Call it before writing any other checkpoint. Blocks.
     /// </summary>
     public void PruneCheckpoints(IReadOnlySet<TopicPartition> partitions)
     {
-        Prune(_recoveryPoints, WriteRecoveryPoints);
-        Prune(_logStarts, WriteLogStarts);
-        Prune(_highWatermarks, WriteHighWatermarks);
-        Prune(_cleanerOffsets, WriteCleanerOffsets);
-
-        void Prune(Dictionary<TopicPartition, long> offsets, Action<IReadOnlyCollection<PartitionOffset>> write)
+        foreach (var checkpoint in (DirectoryCheckpoint[])[RecoveryPoints, LogStarts, HighWatermarks, CleanerOffsets])
         {
-            var stale = offsets.Keys.Where(partition => !partitions.Contains(partition)).ToList();
-            if (stale.Count > 0)
-            {
-                stale.ForEach(partition => offsets.Remove(partition));
-                write([.. offsets.Select(offset => new PartitionOffset(offset.Key, offset.Value))]);
-            }
+            checkpoint.Prune(partitions);
         }
     }
-
-    /// <summary>Replaces the recovery point checkpoint. It must include every log in the directory.</summary>
-    public void WriteRecoveryPoints(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.RecoveryPoints), offsets);
-
-    /// <summary>
-    /// Replaces the log start offset checkpoint. It includes only logs that start after the base offset of their first segment.
-    /// </summary>
-    public void WriteLogStarts(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.LogStarts), offsets);
-
-    /// <summary>Replaces the high watermark checkpoint. It includes every log except the metadata log.</summary>
-    public void WriteHighWatermarks(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.HighWatermarks), offsets);
-
-    /// <summary>Replaces the cleaner checkpoint. It includes only logs that have been compacted.</summary>
-    public void WriteCleanerOffsets(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.CleanerOffsets), offsets);
 
     /// <summary>
     /// Renames a partition's directory to end in <c>-delete</c>. Returns the new path, to be passed to <see cref="Remove"/> after
@@ -301,15 +298,48 @@ public sealed class LogDirectory : IDisposable
     public string MarkDeleted(TopicPartition partition, Uuid unique) => MarkDeleted(GetPath(partition.ToString()), partition, unique);
 
     /// <summary>Marks the directory at the given path as deleted, such as the future log of a canceled move.</summary>
-    public string MarkDeleted(string path, TopicPartition partition, Uuid unique) =>
-        RenameWithSuffix(path, partition, unique, DirectoryListing.DeletedSuffix);
-
-    /// <summary>Renames a directory that belongs to no known topic to end in <c>-stray</c>. Its data is kept.</summary>
-    public string MarkStray(string path, TopicPartition partition, Uuid unique) =>
-        RenameWithSuffix(path, partition, unique, DirectoryListing.StraySuffix);
+    public string MarkDeleted(string path, TopicPartition partition, Uuid unique)
+    {
+        var renamed = SetAside(path, partition, unique, isDeleted: true);
+        SyncRenames();
+        return renamed;
+    }
 
     /// <summary>
-    /// Reverses a <see cref="MarkStray"/> of an earlier run, and opens the log with recovery. Returns null unless exactly one stray
+    /// Renames a directory to end in <c>-delete</c>, or in <c>-stray</c> if its data must be kept, and returns the new path. Call
+    /// <see cref="SyncRenames"/> before the directory is removed or its name is reused.
+    /// </summary>
+    public string SetAside(string path, TopicPartition partition, Uuid unique, bool isDeleted)
+    {
+        var suffix = isDeleted ? DirectoryListing.DeletedSuffix : DirectoryListing.StraySuffix;
+        var renamed = GetPath(DirectoryListing.CreateUniqueName(partition, unique, suffix));
+        FaultPoint.Here("aside.before-rename");
+        try
+        {
+            _disk.Rename(path, renamed);
+        }
+        catch (CrossDeviceException) when (isDeleted)
+        {
+            // Moving the files one by one would copy them, only for them to be deleted later. Active readers keep their open files.
+            _disk.DeleteDirectory(path);
+        }
+        catch (CrossDeviceException)
+        {
+            MoveFiles(path, renamed);
+        }
+
+        return renamed;
+    }
+
+    /// <summary>Makes all earlier calls of <see cref="SetAside"/> durable.</summary>
+    public void SyncRenames()
+    {
+        FaultPoint.Here("aside.before-directory-sync");
+        _disk.SyncDirectory(Path);
+    }
+
+    /// <summary>
+    /// Restores a stray directory of an earlier run, and opens the log with recovery. Returns null unless exactly one stray
     /// directory has this partition and topic ID.
     /// </summary>
     public OpenedLog? RestoreStray(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs)
@@ -359,57 +389,11 @@ public sealed class LogDirectory : IDisposable
             IsClean = isClean,
             RemovesHoles = partition.Topic != MetadataTopic,
             TruncatesAtHole = canRefetch,
-            RecoveryPoint = _recoveryPoints.GetValueOrDefault(partition),
-            LogStartOffset = _logStarts.GetValueOrDefault(partition),
-            HighWatermark = _highWatermarks.GetValueOrDefault(partition),
-            FirstDirtyOffset = _cleanerOffsets.GetValueOrDefault(partition, -1),
+            RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
+            LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,
+            HighWatermark = HighWatermarks.FindLoaded(partition) ?? 0,
+            FirstDirtyOffset = CleanerOffsets.FindLoaded(partition) ?? -1,
         });
-
-    private OpenedLog Create(
-        string name, TopicPartition partition, Uuid topicId, LogConfig config, long startOffset, long nowMs)
-    {
-        var path = GetPath(name);
-        FaultPoint.Here("create.before-directory");
-        _disk.CreateDirectory(path);
-        FaultPoint.Here("create.before-metadata");
-        PartitionMetadataFile.Write(_disk, path, topicId);
-        FaultPoint.Here("create.before-directory-sync");
-        _disk.SyncDirectory(Path);
-        FaultPoint.Here("create.before-log");
-        return PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = _disk,
-            DirectoryPath = path,
-            Partition = partition,
-            Config = config,
-            NowMs = nowMs,
-            IsClean = true,
-            LogStartOffset = startOffset,
-        });
-    }
-
-    private string RenameWithSuffix(string path, TopicPartition partition, Uuid unique, string suffix)
-    {
-        var name = DirectoryListing.CreateUniqueName(partition, unique, suffix);
-        FaultPoint.Here("aside.before-rename");
-        try
-        {
-            _disk.Rename(path, GetPath(name));
-        }
-        catch (CrossDeviceException) when (suffix == DirectoryListing.DeletedSuffix)
-        {
-            // Moving the files one by one would copy them, only for them to be deleted later. Active readers keep their open files.
-            _disk.DeleteDirectory(path);
-        }
-        catch (CrossDeviceException)
-        {
-            MoveFiles(path, GetPath(name));
-        }
-
-        FaultPoint.Here("aside.before-directory-sync");
-        _disk.SyncDirectory(Path);
-        return GetPath(name);
-    }
 
     // A directory from a container image layer cannot be renamed as a whole. partition.metadata, which identifies the topic, is moved last.
     private void MoveFiles(string from, string to)

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 using Barnabas.Base;
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 
 namespace Barnabas.Log.Directories;
@@ -29,6 +31,7 @@ internal static class OffsetCheckpoint
 
         try
         {
+            var topic = "";
             foreach (var line in CheckpointText.ParseEntries(SmallFile.Read(disk, path), path))
             {
                 var fields = line.Split(' ');
@@ -39,7 +42,8 @@ internal static class OffsetCheckpoint
                     throw new MalformedException($"{path}: expected a topic, a partition and an offset, but found '{line}'");
                 }
 
-                offsets[new TopicPartition(fields[0], partition)] = offset;
+                topic = fields[0] == topic ? topic : fields[0]; // The partitions of a topic share one string.
+                offsets[new TopicPartition(topic, partition)] = offset;
             }
         }
         catch (MalformedException e)
@@ -51,17 +55,25 @@ internal static class OffsetCheckpoint
     }
 
     /// <summary>Replaces the file atomically.</summary>
-    internal static void Write(IDisk disk, string path, IReadOnlyCollection<PartitionOffset> offsets)
+    internal static void Write(IDisk disk, string path, IEnumerable<PartitionOffset> offsets)
     {
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"0\n{offsets.Count}\n");
+        // The entries are formatted after a gap for the header, whose count is known only afterwards.
+        const int MaxHeaderBytes = 16, MaxNumbersBytes = 40;
+        using var text = new ByteWriter();
+        text.Take(MaxHeaderBytes);
+        var count = 0;
         foreach (var (partition, offset) in offsets)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{partition.Topic} {partition.Partition} {offset}\n");
+            text.WriteUtf8(partition.Topic);
+            Utf8.TryWrite(text.GetSpan(MaxNumbersBytes), CultureInfo.InvariantCulture, $" {partition.Partition} {offset}\n", out var size);
+            text.Advance(size);
+            count++;
         }
 
+        var header = Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"0\n{count}\n"));
+        header.CopyTo(text.At(MaxHeaderBytes - header.Length, header.Length));
         FaultPoint.Here("checkpoint.before-write");
-        SmallFile.Replace(disk, path, Encoding.UTF8.GetBytes(text.ToString()));
+        SmallFile.Replace(disk, path, text.Written[(MaxHeaderBytes - header.Length)..]);
         FaultPoint.Here("checkpoint.written");
     }
 }

@@ -35,8 +35,7 @@ internal static class PartitionMetadataFile
         return null;
     }
 
-    /// <summary>Writes the file durably. Call it before the first record is written.</summary>
-    internal static void Write(IDisk disk, string directory, Uuid topicId) =>
-        SmallFile.Replace(
-            disk, Path.Join(directory, SegmentNames.PartitionMetadata), Encoding.UTF8.GetBytes($"{Version}\n{IdKey}{topicId}"));
+    /// <summary>Writes the file. Commit the batch before the first record is written.</summary>
+    internal static void Write(SyncBatch batch, string directory, Uuid topicId) =>
+        batch.Replace(Path.Join(directory, SegmentNames.PartitionMetadata), Encoding.UTF8.GetBytes($"{Version}\n{IdKey}{topicId}"));
 }

@@ -5,21 +5,8 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Flushing;
 
-/// <summary>Whether a flush is part of closing the log.</summary>
-internal enum CloseState
-{
-    /// <summary>The log stays open.</summary>
-    Open,
-
-    /// <summary>The log is closing, and may have unsynced data.</summary>
-    Closing,
-
-    /// <summary>The log is closing, and all its data is already synced.</summary>
-    Idle,
-}
-
 /// <summary>Tracks the changes that have not been handed to a flush job yet. Owned by the log's owner.</summary>
-internal sealed class FlushBacklog(IDisk disk, string directory)
+internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser closer)
 {
     private const int MaxSealedPerJob = 8;
     private readonly List<Segment> _sealed = [];
@@ -35,10 +22,13 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     /// </summary>
     internal bool HasWork => _sealed.Count > 0 || _snapshots.Count > 0 || _wasTruncated;
 
+    /// <summary>Writes what remains when the log closes.</summary>
+    internal LogCloser Closer => closer;
+
     /// <summary>Creates a backlog with the segments and leader epochs that recovery rebuilt but has not written yet.</summary>
     internal static FlushBacklog FromLoadedLog(LoadedLog loaded)
     {
-        var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath) { _directoryChanged = true };
+        var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath, new LogCloser(loaded)) { _directoryChanged = true };
         backlog._sealed.AddRange(loaded.Unflushed);
         backlog._epochsChanged = !ReferenceEquals(loaded.Epochs, loaded.StoredEpochs);
         return backlog;
@@ -74,6 +64,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
         _epochsChanged = true;
         _directoryChanged = true;
         _wasTruncated = true;
+        closer.OnTruncated();
     }
 
     /// <summary>Removes deleted segments from the backlog.</summary>
@@ -110,20 +101,21 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     }
 
     /// <summary>Creates a job for the entire backlog.</summary>
-    internal FlushJob Take(Segment? active, long endOffset, int generation, LeaderEpochs epochs, CloseState close = CloseState.Open)
+    internal FlushJob Take(Segment? active, long endOffset, int generation, LeaderEpochs epochs)
     {
         var job = new FlushJob(disk, directory)
         {
             Sealed = [.. _sealed],
             Active = active,
-            IsClose = close != CloseState.Open,
-            IsDataSynced = close == CloseState.Idle,
+            DeletesActiveIndexes = active?.IndexedBytes >= 0,
             Snapshots = [.. _snapshots],
             Epochs = _epochsChanged ? epochs : null,
             IsDirectoryChanged = _directoryChanged,
             EndOffset = endOffset,
             Generation = generation,
         };
+        active?.IndexedBytes = -1;
+        closer.StoredEpochs = job.Epochs ?? closer.StoredEpochs;
         _sealed.Clear();
         _snapshots.Clear();
         _epochsChanged = false;

@@ -34,11 +34,11 @@ public sealed class FlushJob
     /// <summary>The active segment, if it must also be synced.</summary>
     internal Segment? Active { get; init; }
 
-    /// <summary>Whether to also write the active segment's indexes, for a clean close.</summary>
-    internal bool IsClose { get; init; }
-
-    /// <summary>Whether all data is already synced, so that closing an idle log can skip the sync.</summary>
-    internal bool IsDataSynced { get; init; }
+    /// <summary>
+    /// Whether to delete the active segment's index files from the last clean close. Once the recovery point is past them, a roll and a
+    /// crash would make recovery mistake the outdated files for complete indexes.
+    /// </summary>
+    internal bool DeletesActiveIndexes { get; init; }
 
     /// <summary>Producer snapshots by offset.</summary>
     internal (long Offset, byte[] Bytes)[] Snapshots { get; init; } = [];
@@ -124,16 +124,13 @@ public sealed class FlushJob
 
         if (Active is not null)
         {
-            if (IsClose)
+            foreach (var suffix in DeletesActiveIndexes ? SegmentNames.SegmentSuffixes[1..] : [])
             {
-                WriteIndexes(_disk, Active);
+                _disk.Delete(Active.GetPath(suffix));
             }
 
-            if (!IsDataSynced)
-            {
-                FaultPoint.Here("flush.before-active-sync");
-                Active.Data.Sync();
-            }
+            FaultPoint.Here("flush.before-active-sync");
+            Active.Data.Sync();
         }
 
         foreach (var (offset, bytes) in Snapshots)
@@ -147,7 +144,7 @@ public sealed class FlushJob
             FaultPoint.Here("flush.before-epochs");
             SmallFile.Replace(_disk, Path.Join(_directory, SegmentNames.LeaderEpochs), Epochs.ToBytes());
         }
-        else if (IsDirectoryChanged || IsClose || Sealed.Length > 0 || Snapshots.Length > 0)
+        else if (IsDirectoryChanged || DeletesActiveIndexes || Sealed.Length > 0 || Snapshots.Length > 0)
         {
             FaultPoint.Here("flush.before-directory-sync");
             _disk.SyncDirectory(_directory);

@@ -32,6 +32,15 @@ internal sealed class LoadedLog
     /// </summary>
     internal required LeaderEpochs StoredEpochs { get; init; }
 
+    /// <summary>Whether the epoch checkpoint exists, even if it is invalid.</summary>
+    internal bool HasEpochFile { get; init; }
+
+    /// <summary>The offset of the latest producer snapshot, or -1.</summary>
+    internal long SnapshotOffset { get; init; } = -1;
+
+    /// <summary>Whether that snapshot was validated and is at the log end offset.</summary>
+    internal bool IsSnapshotComplete { get; init; }
+
     internal long LogStartOffset { get; init; }
 
     internal long LogEndOffset { get; init; }

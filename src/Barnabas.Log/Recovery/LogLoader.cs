@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Epochs;
+using Barnabas.Log.Flushing;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Segments;
 
@@ -47,10 +48,10 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private OpenedLog LoadAll()
     {
-        _disk.CreateDirectory(_directory);
-        _corruptSwaps = PartitionDirectoryRepair.Run(_disk, _directory);
+        var listing = PartitionDirectoryRepair.Run(_disk, _directory, out _corruptSwaps);
+        var baseOffsets = ListBaseOffsets(listing);
+        var snapshots = ProducerReplay.FindSnapshots(listing);
         LoadEpochs();
-        var baseOffsets = ListBaseOffsets();
         for (var i = 0; i < baseOffsets.Count; i++)
         {
             if (!OpenSegment(baseOffsets, i))
@@ -62,7 +63,10 @@ internal sealed class LogLoader(LogOpenRequest request)
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
-            var newSegment = Truncation.Restart(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
+            var newSegment = _segments.Count == 0 && snapshots.Count == 0
+                ? Truncation.CreateSegment(_disk, _directory, logStart, request.NowMs)
+                : Truncation.Restart(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
+            snapshots.Clear();
             _segments.Clear();
             _segments.Add(newSegment);
             _leases.Add(newSegment.Lease);
@@ -73,7 +77,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
         }
 
-        return Finish(logStart);
+        return Finish(logStart, snapshots);
     }
 
     private void Release(Predicate<SegmentLease> isUnused)
@@ -87,15 +91,15 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
     }
 
-    private OpenedLog Finish(long logStart)
+    private OpenedLog Finish(long logStart, List<long> snapshots)
     {
         var segments = _segments.ToArray();
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
         FaultPoint.Here("recover.before-producers");
         var producers = ProducerReplay.Load(
-            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, OnAborted, _rebuilt.Add);
-        Truncation.DeleteSnapshotsAbove(_disk, _directory, _logEnd);
-        ProducerReplay.DeleteStaleSnapshots(_disk, _directory, segments);
+            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, snapshots, OnAborted, _rebuilt.Add);
+        ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
+        var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
         var highWatermark = Math.Clamp(request.HighWatermark, logStart, _logEnd);
         var log = new PartitionLog(new LoadedLog
         {
@@ -108,6 +112,9 @@ internal sealed class LogLoader(LogOpenRequest request)
             Producers = producers,
             Epochs = MissingEpochs.Fill(_epochs.TruncatedTo(_logEnd).StartingAt(logStart), segments, logStart),
             StoredEpochs = _storedEpochs,
+            HasEpochFile = _indexes.Contains(SegmentNames.LeaderEpochs),
+            SnapshotOffset = snapshotOffset,
+            IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
             LogStartOffset = logStart,
             LogEndOffset = _logEnd,
             HighWatermark = highWatermark,
@@ -123,12 +130,12 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private void LoadEpochs()
     {
-        var path = Path.Join(_directory, SegmentNames.LeaderEpochs);
-        if (!_disk.FileExists(path))
+        if (!_indexes.Contains(SegmentNames.LeaderEpochs))
         {
             return;
         }
 
+        var path = Path.Join(_directory, SegmentNames.LeaderEpochs);
         try
         {
             _epochs = _storedEpochs = LeaderEpochs.FromBytes(SmallFile.Read(_disk, path), path);
@@ -141,10 +148,10 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
     }
 
-    private List<long> ListBaseOffsets()
+    private List<long> ListBaseOffsets(IReadOnlyList<DiskEntry> listing)
     {
         var baseOffsets = new List<long>();
-        foreach (var entry in _disk.List(_directory))
+        foreach (var entry in listing)
         {
             _indexes.Add(entry);
             if (!entry.IsDirectory && SegmentNames.TryParse(entry.Name, SegmentNames.Data, out var offset))
@@ -175,7 +182,8 @@ internal sealed class LogLoader(LogOpenRequest request)
 
         var modifiedMs = _indexes.GetModifiedMs(baseOffset);
         var isBelowRecoveryPoint = !isLast && baseOffsets[index + 1] <= request.RecoveryPoint;
-        if ((request.IsClean || isBelowRecoveryPoint) && !_isEpochFileInvalid
+        var isUnindexed = baseOffsets.Count == 1 && fileBytes <= LogCloser.MaxUnindexedBytes && !_indexes.HasAny(baseOffset);
+        if ((request.IsClean || isBelowRecoveryPoint) && !_isEpochFileInvalid && !isUnindexed
             && _indexes.ReadTransactions(baseOffset, NextBase(baseOffsets, index), _rebuilt.Add) is { } transactions)
         {
             var trusted = isLast
@@ -217,7 +225,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         _logEnd = scan.NextOffset;
         var isTorn = scan.ValidBytes < fileBytes;
         FaultPoint.Here("recover.before-indexes");
-        DeleteIndexes(segment);
+        _indexes.Delete(segment.BaseOffset);
         if (!isTorn && !HasLostTail(baseOffsets, index))
         {
             if (index < baseOffsets.Count - 1)
@@ -353,8 +361,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     /// </summary>
     private Segment? OpenTail(long baseOffset, SegmentLease lease, int fileBytes, TransactionIndex transactions, long modifiedMs)
     {
-        var offsets = OffsetIndex.FromBytes(SmallFile.Read(_disk, SegmentNames.GetPath(_directory, baseOffset, SegmentNames.OffsetIndex)));
-        var times = TimeIndex.FromBytes(SmallFile.Read(_disk, SegmentNames.GetPath(_directory, baseOffset, SegmentNames.TimeIndex)));
+        var offsets = OffsetIndex.FromBytes(_indexes.Read(baseOffset, SegmentNames.OffsetIndex));
+        var times = TimeIndex.FromBytes(_indexes.Read(baseOffset, SegmentNames.TimeIndex));
         if (offsets is null || times is null || offsets.Last().Position >= Math.Max(1, fileBytes))
         {
             return null;
@@ -397,20 +405,17 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
 
         segment.LoadFirstTimestamp();
-        DeleteIndexes(segment);
-        return segment;
-    }
-
-    /// <summary>
-    /// Deletes the index files of a segment that may still grow. Otherwise, if the segment grew, was flushed and rolled, and the broker
-    /// then crashed, recovery would mistake the outdated files for complete indexes.
-    /// </summary>
-    private void DeleteIndexes(Segment segment)
-    {
-        foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
+        if (request.RecoveryPoint > _logEnd)
         {
-            _disk.Delete(segment.GetPath(suffix));
+            // The checkpoint already claims what the segment will grow by, so the deletion cannot wait for the next flush.
+            _indexes.Delete(baseOffset);
         }
+        else
+        {
+            segment.IndexedBytes = fileBytes;
+        }
+
+        return segment;
     }
 
     private void OnAborted(Segment segment, AbortedTransaction aborted)

@@ -11,10 +11,31 @@ internal static class PartitionDirectoryRepair
 {
     private const string Temporary = ".tmp";
 
-    /// <summary>Repairs the directory, and returns the names of the <c>.swap</c> files that were discarded as corrupt.</summary>
-    internal static List<string> Run(IDisk disk, string directory)
+    /// <summary>Creates or repairs the directory, and returns its entries afterwards.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="directory">The partition directory.</param>
+    /// <param name="corruptSwaps">Receives the names of the <c>.swap</c> files that were discarded as corrupt.</param>
+    internal static IReadOnlyList<DiskEntry> Run(IDisk disk, string directory, out List<string> corruptSwaps)
     {
+        if (!disk.DirectoryExists(directory))
+        {
+            disk.CreateDirectory(directory);
+        }
+
+        corruptSwaps = [];
         var listing = disk.List(directory);
+        if (listing.Any(entry => Path.GetExtension(entry.Name.AsSpan())
+            is SegmentNames.Cleaned or SegmentNames.Swap or SegmentNames.Deleted or Temporary))
+        {
+            corruptSwaps = FinishChanges(disk, directory, listing);
+            listing = disk.List(directory);
+        }
+
+        return DeleteOrphans(disk, directory, listing) ? disk.List(directory) : listing;
+    }
+
+    private static List<string> FinishChanges(IDisk disk, string directory, IReadOnlyList<DiskEntry> listing)
+    {
         var firstCleaned = long.MaxValue;
         foreach (var entry in listing)
         {
@@ -27,7 +48,6 @@ internal static class PartitionDirectoryRepair
         DeleteAll(disk, directory, listing, name => name.EndsWith(SegmentNames.Cleaned, StringComparison.Ordinal) || IsTemporary(name));
         var corrupt = SwapRecovery.Finish(disk, directory, listing, firstCleaned);
         DeleteAll(disk, directory, disk.List(directory), name => name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal));
-        DeleteOrphans(disk, directory);
         return corrupt;
     }
 
@@ -42,20 +62,21 @@ internal static class PartitionDirectoryRepair
         }
     }
 
-    private static void DeleteOrphans(IDisk disk, string directory)
+    // Returns whether it deleted an index whose data file is missing.
+    private static bool DeleteOrphans(IDisk disk, string directory, IReadOnlyList<DiskEntry> listing)
     {
-        var names = disk.List(directory).Select(e => e.Name).ToHashSet(StringComparer.Ordinal);
-        foreach (var name in names)
+        var segments = new HashSet<long>();
+        foreach (var entry in listing)
         {
-            foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
+            if (SegmentNames.TryParse(entry.Name, SegmentNames.Data, out var offset))
             {
-                if (SegmentNames.TryParse(name, suffix, out _)
-                    && !names.Contains(Path.GetFileNameWithoutExtension(name) + SegmentNames.Data))
-                {
-                    disk.Delete(Path.Join(directory, name));
-                }
+                segments.Add(offset);
             }
         }
+
+        var orphans = listing.Where(entry => SegmentNames.TryParseAny(entry.Name, "", out var at) && !segments.Contains(at)).ToList();
+        orphans.ForEach(orphan => disk.Delete(Path.Join(directory, orphan.Name)));
+        return orphans.Count > 0;
     }
 
     /// <summary>Returns whether Barnabas or Kafka created this temporary file. Other files are ignored.</summary>

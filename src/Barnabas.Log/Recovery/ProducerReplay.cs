@@ -10,24 +10,26 @@ internal static class ProducerReplay
 {
     /// <summary>
     /// Returns the state as of <paramref name="endOffset"/>, starting from a snapshot at or below <paramref name="maxSnapshotOffset"/>.
-    /// Invalid snapshots are deleted and reported to <paramref name="onInvalid"/>. Replayed abort markers are reported to
-    /// <paramref name="onAborted"/>. No producer expires here: the wall clock may have jumped while the log was closed, and a producer that
-    /// received no response retries with its old sequence.
+    /// Invalid snapshots are deleted, removed from <paramref name="snapshots"/> and reported to <paramref name="onInvalid"/>. Without that
+    /// list, the directory is read. Replayed abort markers are reported to <paramref name="onAborted"/>. No producer expires here: the wall
+    /// clock may have jumped while the log was closed, and a producer that received no response retries with its old sequence.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
         ReadOnlySpan<Segment> segments,
         long maxSnapshotOffset,
         long endOffset,
+        List<long>? snapshots = null,
         Action<Segment, AbortedTransaction>? onAborted = null,
         Action<string>? onInvalid = null)
     {
         var states = new ProducerStates();
-        var from = LoadSnapshot(disk, segments[0], maxSnapshotOffset, states, onInvalid);
+        snapshots ??= FindSnapshots(disk.List(segments[0].Directory));
+        var from = LoadSnapshot(disk, segments[0], snapshots, maxSnapshotOffset, states, onInvalid);
         for (var i = 0; i < segments.Length && segments[i].BaseOffset < endOffset; i++)
         {
             var segmentEnd = i + 1 < segments.Length ? segments[i + 1].BaseOffset : long.MaxValue;
-            if (segmentEnd > from)
+            if (segmentEnd > from && from < endOffset)
             {
                 Replay(segments[i], from, endOffset, states, onAborted);
             }
@@ -36,16 +38,31 @@ internal static class ProducerReplay
         return states;
     }
 
-    /// <summary>Deletes all snapshots except the latest and those at segment base offsets.</summary>
-    internal static void DeleteStaleSnapshots(IDisk disk, string directory, Segment[] segments)
+    /// <summary>Returns the offsets of the snapshots in a directory listing, in ascending order.</summary>
+    internal static List<long> FindSnapshots(IReadOnlyList<DiskEntry> listing)
     {
-        var snapshots = ListSnapshots(disk, directory);
-        for (var i = 0; i < snapshots.Count - 1; i++)
+        var offsets = new List<long>();
+        foreach (var entry in listing)
         {
-            if (!Array.Exists(segments, s => s.BaseOffset == snapshots[i]))
+            if (!entry.IsDirectory && SegmentNames.TryParse(entry.Name, SegmentNames.ProducerSnapshot, out var offset))
             {
-                disk.Delete(SegmentNames.GetPath(directory, snapshots[i], SegmentNames.ProducerSnapshot));
+                offsets.Add(offset);
             }
+        }
+
+        return offsets;
+    }
+
+    /// <summary>
+    /// Deletes all snapshots except the latest one within the log and those at segment base offsets, and removes them from the list.
+    /// </summary>
+    internal static void DeleteStaleSnapshots(IDisk disk, Segment[] segments, List<long> snapshots, long logEnd)
+    {
+        var latest = snapshots.LastOrDefault(offset => offset <= logEnd, -1);
+        foreach (var stale in snapshots.FindAll(offset => offset != latest && !Array.Exists(segments, s => s.BaseOffset == offset)))
+        {
+            disk.Delete(SegmentNames.GetPath(segments[0].Directory, stale, SegmentNames.ProducerSnapshot));
+            snapshots.Remove(stale);
         }
     }
 
@@ -53,9 +70,9 @@ internal static class ProducerReplay
     /// Loads the latest usable snapshot, and returns its offset or 0. A snapshot older than the first segment is unusable: the batches
     /// between the snapshot and that segment are deleted, so valid sequence numbers would be rejected as out of order.
     /// </summary>
-    private static long LoadSnapshot(IDisk disk, Segment first, long maxSnapshotOffset, ProducerStates states, Action<string>? onInvalid)
+    private static long LoadSnapshot(
+        IDisk disk, Segment first, List<long> snapshots, long maxSnapshotOffset, ProducerStates states, Action<string>? onInvalid)
     {
-        var snapshots = ListSnapshots(disk, first.Directory);
         for (var i = snapshots.Count - 1; i >= 0 && snapshots[i] >= first.BaseOffset; i--)
         {
             if (snapshots[i] > maxSnapshotOffset)
@@ -71,23 +88,10 @@ internal static class ProducerReplay
 
             onInvalid?.Invoke(path);
             disk.Delete(path);
+            snapshots.RemoveAt(i);
         }
 
         return 0;
-    }
-
-    private static List<long> ListSnapshots(IDisk disk, string directory)
-    {
-        var offsets = new List<long>();
-        foreach (var entry in disk.List(directory))
-        {
-            if (!entry.IsDirectory && SegmentNames.TryParse(entry.Name, SegmentNames.ProducerSnapshot, out var offset))
-            {
-                offsets.Add(offset);
-            }
-        }
-
-        return offsets;
     }
 
     private static void Replay(

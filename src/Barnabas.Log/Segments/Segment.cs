@@ -57,6 +57,11 @@ internal sealed class Segment
     /// <summary>The number of bytes written. Readers of the active segment use their view's end position instead.</summary>
     internal int SizeBytes { get; private set; }
 
+    /// <summary>
+    /// For the active segment, the size that its index files from the last clean close describe, or -1 if it has no such files. Owner only.
+    /// </summary>
+    internal int IndexedBytes { get; set; } = -1;
+
     /// <summary>The largest timestamp in the first batch, from which the segment's age is measured, or -1 if unknown.</summary>
     internal long FirstTimestampMs { get; private set; } = -1;
 

@@ -18,8 +18,10 @@ internal static class SegmentNames
     internal static readonly string[] SegmentSuffixes = [Data, OffsetIndex, TimeIndex, TransactionIndex];
 
     /// <summary>Returns a path such as <c>dir/00000000000000000042.log</c>.</summary>
-    internal static string GetPath(string directory, long offset, string suffix) =>
-        Path.Join(directory, offset.ToString("D20", CultureInfo.InvariantCulture) + suffix);
+    internal static string GetPath(string directory, long offset, string suffix) => Path.Join(directory, GetName(offset, suffix));
+
+    /// <summary>Returns a name such as <c>00000000000000000042.log</c>.</summary>
+    internal static string GetName(long offset, string suffix) => string.Create(CultureInfo.InvariantCulture, $"{offset:D20}{suffix}");
 
     /// <summary>Parses a name that consists of 20 digits and exactly this suffix.</summary>
     internal static bool TryParse(string name, string suffix, out long offset)
@@ -35,7 +37,7 @@ internal static class SegmentNames
     {
         foreach (var inner in SegmentSuffixes)
         {
-            if (TryParse(name, inner + suffix, out offset))
+            if (name.Length == Digits + inner.Length + suffix.Length && TryParse(name, inner + suffix, out offset))
             {
                 return true;
             }

@@ -68,6 +68,8 @@ internal static class Truncation
             return newSegment;
         }
 
+        // An empty segment at the same offset keeps its files.
+        newSegment.IndexedBytes = segments[^1].BaseOffset == baseOffset ? segments[^1].IndexedBytes : -1;
         FaultPoint.Here("start-over.before-create-is-durable");
         disk.SyncDirectory(directory);
 

@@ -190,6 +190,7 @@ internal sealed class ClusterHost
                 KeyValuePair.Create("process.roles", !hasDedicatedControllers ? "broker,controller" : id > size ? "controller" : "broker"),
                 KeyValuePair.Create("node.id", id.ToString(CultureInfo.InvariantCulture)),
                 KeyValuePair.Create("log.dirs", SimEnvironment.DataPath),
+                KeyValuePair.Create("barnabas.log.recovery.background", id % 2 == 0 ? "on" : "off"),
                 KeyValuePair.Create("listeners", FormatListeners(id, world, _ => "127.0.0.1")),
                 KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, GetHostName)),
                 kind == ClusterKind.DynamicQuorum

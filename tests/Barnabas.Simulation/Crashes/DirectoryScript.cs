@@ -95,7 +95,7 @@ internal sealed class DirectoryScript(SimDisk disk)
             directory.ClearCleanShutdown();
             var logs = directory.Partitions.Select(found => directory.OpenLog(found, Config, _nowMs).Log).ToList();
             logs.ForEach(log => log.Close());
-            directory.WriteRecoveryPoints([.. logs.Select(log => new PartitionOffset(log.Partition, log.RecoveryPoint))]);
+            directory.RecoveryPoints.Write([.. logs.Select(log => new PartitionOffset(log.Partition, log.RecoveryPoint))]);
             _mayBeClean = true;
             _mayHaveLostTail = true;
             directory.CloseClean(7);
@@ -226,9 +226,9 @@ internal sealed class DirectoryScript(SimDisk disk)
     private void WriteCheckpoints()
     {
         var topics = _topics.Values.ToArray();
-        _directory!.WriteRecoveryPoints([.. topics.Select(t => new PartitionOffset(t.Partition, t.Log.RecoveryPoint))]);
-        _directory.WriteLogStarts([.. topics.Select(t => new PartitionOffset(t.Partition, t.Log.View.LogStartOffset))]);
-        _directory.WriteHighWatermarks([.. topics.Select(t => new PartitionOffset(t.Partition, t.Log.View.HighWatermark))]);
+        _directory!.RecoveryPoints.Write([.. topics.Select(t => new PartitionOffset(t.Partition, t.Log.RecoveryPoint))]);
+        _directory.LogStarts.Write([.. topics.Select(t => new PartitionOffset(t.Partition, t.Log.View.LogStartOffset))]);
+        _directory.HighWatermarks.Write([.. topics.Select(t => new PartitionOffset(t.Partition, t.Log.View.HighWatermark))]);
     }
 
     private void Close()

@@ -103,7 +103,7 @@ internal sealed class MovedLog
         job.Run();
         _topic.Log.CompleteFlush(job);
         _topic.MarkDurable(_topic.Log.RecoveryPoint);
-        _from.WriteRecoveryPoints([new PartitionOffset(_topic.Partition, _topic.Log.RecoveryPoint)]);
+        _from.RecoveryPoints.Write([new PartitionOffset(_topic.Partition, _topic.Log.RecoveryPoint)]);
     }
 
     private void Format(string path, Uuid id)

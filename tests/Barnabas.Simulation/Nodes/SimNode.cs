@@ -46,7 +46,7 @@ internal sealed class SimNode
             Randomness = environment.Randomness,
             Failed = _ => { },
             OpensController = environment.HasPeers,
-            LogOverrides = environment.Shape with { Log = AdjustLogConfig },
+            LogOverrides = environment.Shape with { Log = AdjustLogConfig, ManyLogs = environment.Randomness.Chance(0.5) ? 1 : 1000 },
             UnfencesAfterOpeningLogs = environment.LeadsLate,
             Opening = _ =>
             {

@@ -115,7 +115,7 @@ internal sealed class SimController
 
         var apis = new HandlerTable(ApiListeners.Controller);
         ApiHandlers.Register(apis, new AdminContext(
-            _id, ClusterId, _driver, ControllerChannel.Local(_driver), () => live.Broker, (_, applied) => applied()));
+            _id, ClusterId, _driver, ControllerChannel.Local(_driver), () => live.Broker, (_, _, applied) => applied()));
         var driver = _driver;
         apis.Wrap(handler => QuorumBugs.Wrap(_world.Bug, handler, () => driver.Node.Replica.Log.View));
         var log = new NetworkLog((description, fault) =>

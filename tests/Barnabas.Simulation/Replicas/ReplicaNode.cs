@@ -93,7 +93,7 @@ internal sealed class ReplicaNode
         _maintenance =
             new LogMaintenance(new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock), _table.Snapshot, times, disk);
         _shard.Maintenance = _maintenance;
-        _checkpointed = directory.GetHighWatermark(Partition);
+        _checkpointed = directory.HighWatermarks.FindLoaded(Partition) ?? 0;
         _log = (directory.Partitions.Count > 0
             ? directory.OpenLog(directory.Partitions[0], Config, _world.Clock.WallMs)
             : directory.CreateLog(Partition, TopicId, Config, _world.Clock.WallMs)).Log;

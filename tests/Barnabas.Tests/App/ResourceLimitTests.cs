@@ -17,6 +17,7 @@ public sealed class ResourceLimitTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-scarce-").FullName;
 
     private readonly List<Process> _processes = [];
+    private string _startup = ""; // The last process's log up to its ready line.
 
     public void Dispose()
     {
@@ -88,9 +89,7 @@ public sealed class ResourceLimitTests : IDisposable
             var process = Start($"ulimit -n {Limit}");
             using var client = new TestClient(await WaitUntilReady(process));
             Assert.Equal(run == 0 ? ErrorCode.None : ErrorCode.TopicAlreadyExists, Create(client, "t", Partitions).Error);
-            indexes.ForEach(i => Assert.Equal(ErrorCode.None, Polling.Retry(
-                () => client.Produce("t", i, PartitionServer.Batch($"{i} {run}")).ErrorCode,
-                error => error == ErrorCode.NotLeaderOrFollower)));
+            ProduceToAll(client, indexes, suffix: $"{run}");
             var fetched = client.Call<FetchResponse>(PartitionServer.Fetch(0, [.. indexes.Select(i => (i, 0L))]), 12);
             Assert.Equal(
                 indexes.SelectMany(i => Enumerable.Range(0, run + 1).Select(earlier => $"{i} {earlier}")),
@@ -102,8 +101,9 @@ public sealed class ResourceLimitTests : IDisposable
             }
             else
             {
-                var (code, _, errors) = await Terminate(process);
+                var (code, output, errors) = await Terminate(process);
                 Assert.Equal((0, ""), (code, errors));
+                Assert.Equal(run == 1, (_startup + output).Contains("logs in the background", StringComparison.Ordinal));
                 Assert.True(File.Exists(Path.Combine(_folder, "d", ".kafka_cleanshutdown")));
             }
         }
@@ -116,8 +116,7 @@ public sealed class ResourceLimitTests : IDisposable
         var process = Start("export KAFKA_BARNABAS_LOG_MAX_OPEN_FILES=5");
         using var client = new TestClient(await WaitUntilReady(process));
         Assert.Equal((ErrorCode.None, null), Create(client, "t", 40));
-        Assert.All(Enumerable.Range(0, 40), i => Assert.Equal(ErrorCode.None, Polling.Retry(
-            () => client.Produce("t", i, PartitionServer.Batch("x")).ErrorCode, error => error == ErrorCode.NotLeaderOrFollower)));
+        ProduceToAll(client, [.. Enumerable.Range(0, 40)], suffix: "");
         Polling.Until(
             () => Directory.GetFiles($"/proc/{process.Id}/fd")
                 .Count(link => new FileInfo(link).LinkTarget?.Contains("/d/t-", StringComparison.Ordinal) == true) is > 0 and <= 6,
@@ -153,6 +152,16 @@ public sealed class ResourceLimitTests : IDisposable
         return (created.ErrorCode, created.ErrorMessage);
     }
 
+    // Writes one record to each partition of topic t, and retries those that are not served yet.
+    private static void ProduceToAll(TestClient client, List<int> partitions, string suffix) => Polling.Until(() =>
+    {
+        var request = PartitionServer.Produce(-1, [.. partitions.Select(i => (i, PartitionServer.Batch($"{i} {suffix}")))]);
+        var failed = client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses.FindAll(r => r.ErrorCode != ErrorCode.None);
+        Assert.All(failed, response => Assert.Equal(ErrorCode.NotLeaderOrFollower, response.ErrorCode));
+        partitions = failed.ConvertAll(response => response.Index);
+        return partitions.Count == 0;
+    });
+
     private static bool IsServed(TestClient client)
     {
         try
@@ -166,12 +175,14 @@ public sealed class ResourceLimitTests : IDisposable
         }
     }
 
-    private static async Task<IPEndPoint> WaitUntilReady(Process process)
+    private async Task<IPEndPoint> WaitUntilReady(Process process)
     {
+        _startup = "";
         while (true)
         {
             var line = await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout);
             Assert.True(line is not null, "the process exited: " + (line is null ? await process.StandardError.ReadToEndAsync() : ""));
+            _startup += line;
             var entry = JsonDocument.Parse(line!).RootElement;
             if (entry.GetProperty("message").GetString() == "ready")
             {

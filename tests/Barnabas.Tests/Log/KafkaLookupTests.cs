@@ -70,8 +70,8 @@ public sealed class KafkaLookupTests : IDisposable
         expectedOffsets.Add((-3, LogLookup.MaxTimestamp(view)!.Value.Offset.ToString()));
         expectedOffsets.Add((-4, view.LogStartOffset.ToString()));
         logs.ForEach(l => l.Close());
-        directory.WriteRecoveryPoints([.. logs.Select(l => new PartitionOffset(l.Partition, l.RecoveryPoint))]);
-        directory.WriteHighWatermarks([new PartitionOffset(Partition, view.LogEndOffset)]);
+        directory.RecoveryPoints.Write([.. logs.Select(l => new PartitionOffset(l.Partition, l.RecoveryPoint))]);
+        directory.HighWatermarks.Write([new PartitionOffset(Partition, view.LogEndOffset)]);
         directory.CloseClean(1);
         return expectedOffsets;
     }

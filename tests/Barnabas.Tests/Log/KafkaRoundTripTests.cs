@@ -96,9 +96,9 @@ public sealed class KafkaRoundTripTests : IDisposable
         }
 
         logs.ForEach(l => l.Log.Close());
-        directory.WriteRecoveryPoints([.. logs.Select(l => new PartitionOffset(l.Log.Partition, l.Log.RecoveryPoint))]);
-        directory.WriteHighWatermarks([new PartitionOffset(Partition, log.LogEndOffset)]);
-        directory.WriteLogStarts([]);
+        directory.RecoveryPoints.Write([.. logs.Select(l => new PartitionOffset(l.Log.Partition, l.Log.RecoveryPoint))]);
+        directory.HighWatermarks.Write([new PartitionOffset(Partition, log.LogEndOffset)]);
+        directory.LogStarts.Write([]);
         directory.CloseClean(100);
     }
 

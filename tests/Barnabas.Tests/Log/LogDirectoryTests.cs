@@ -98,7 +98,7 @@ public sealed class LogDirectoryTests : IDisposable
         Assert.Equal($"version: 0\ntopic_id: {Topic}", File.ReadAllText(_folder.At("a-0/partition.metadata")));
         Assert.Equal(_folder.At("a-0.00000000000099990000000000001111-delete"), first.MarkDeleted(new("a", 0), Other));
         first.CreateLog(new("s", 3), Topic, LogConfig.Default, 1).Log.Abandon();
-        Assert.EndsWith("-stray", first.MarkStray(_folder.At("s-3"), new("s", 3), Other));
+        Assert.EndsWith("-stray", first.SetAside(_folder.At("s-3"), new("s", 3), Other, isDeleted: false));
         first.Dispose();
         using var second = LogDirectory.Open(_disk, _folder.Path, Other);
         var found = Assert.Single(second.Partitions);
@@ -180,7 +180,7 @@ public sealed class LogDirectoryTests : IDisposable
         directory.CreateLog(new("b", 0), Topic, LogConfig.Default, 1).Log.Close();
         var files = Directory.GetFiles(_folder.At("a-0")).Select(Path.GetFileName).Order().ToList();
         Assert.NotEmpty(files);
-        var stray = directory.MarkStray(_folder.At("a-0"), new("a", 0), Other);
+        var stray = directory.SetAside(_folder.At("a-0"), new("a", 0), Other, isDeleted: false);
         Assert.Equal(files, Directory.GetFiles(stray).Select(Path.GetFileName).Order());
         directory.Remove(directory.MarkDeleted(new("b", 0), Other));
         Assert.Equal([stray], Directory.GetDirectories(_folder.Path));
@@ -192,14 +192,14 @@ public sealed class LogDirectoryTests : IDisposable
         Format();
         var first = LogDirectory.Open(_disk, _folder.Path, Other);
         first.CreateLog(new("a", 0), Topic, LogConfig.Default, 1).Log.Close();
-        first.WriteRecoveryPoints([new(new("a", 0), 0), new(new("b", 1), 7)]);
-        first.WriteHighWatermarks([new(new("b", 1), 5)]);
-        first.WriteLogStarts([new(new("a", 0), 3)]);
+        first.RecoveryPoints.Write([new(new("a", 0), 0), new(new("b", 1), 7)]);
+        first.HighWatermarks.Write([new(new("b", 1), 5)]);
+        first.LogStarts.Write([new(new("a", 0), 3)]);
         first.CloseClean(1);
         Assert.Equal("0\n2\na 0 0\nb 1 7\n", File.ReadAllText(_folder.At("recovery-point-offset-checkpoint")));
         File.WriteAllText(_folder.At("cleaner-offset-checkpoint"), "");
         using var second = LogDirectory.Open(_disk, _folder.Path, Other);
-        Assert.Equal(5, second.GetHighWatermark(new("b", 1)));
+        Assert.Equal(5, second.HighWatermarks.FindLoaded(new("b", 1)));
         var log = second.OpenLog(second.Partitions[0], LogConfig.Default, 1).Log;
         Assert.Equal((3L, 3L), (log.View.LogStartOffset, log.View.LogEndOffset));
         log.Abandon();
@@ -210,8 +210,8 @@ public sealed class LogDirectoryTests : IDisposable
     {
         Format();
         var first = LogDirectory.Open(_disk, _folder.Path, Other);
-        first.WriteRecoveryPoints([new(new("a", 0), 4), new(new("b", 1), 7)]);
-        first.WriteLogStarts([new(new("a", 0), 3)]);
+        first.RecoveryPoints.Write([new(new("a", 0), 4), new(new("b", 1), 7)]);
+        first.LogStarts.Write([new(new("a", 0), 3)]);
         first.Dispose();
         using (var second = LogDirectory.Open(_disk, _folder.Path, Other))
         {

@@ -14,6 +14,8 @@ internal static class BarnabasKeys
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
         barnabas.log.max.open.files | int | null | read-only | [1,...]
             The number of segment files that stay open; others are opened on demand. Defaults to half of the file descriptor limit.
+        barnabas.log.recovery.background | string | auto | read-only | [auto, on, off]
+            Whether partitions are served as they recover after a crash; auto does so above 1,000 logs or 1 GiB of unflushed segments.
         barnabas.schedule.memory.bytes | long | 134217728 | cluster-wide | [1,...]
             The memory for the indexes of all schedule partitions on a broker. Records that do not fit are read from the log later.
         barnabas.replica.catchup.max.partitions | int | 4 | read-only | [1,...]

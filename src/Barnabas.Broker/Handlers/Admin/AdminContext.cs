@@ -15,10 +15,10 @@ namespace Barnabas.Broker.Handlers.Admin;
 /// <param name="Quorum">Provides the latest metadata and the state of the quorum.</param>
 /// <param name="Controller">The channel to the active controller.</param>
 /// <param name="Config">Returns the broker's current configuration.</param>
-/// <param name="WhenApplied">Runs an action once the local replicas reflect the metadata up to an offset.</param>
+/// <param name="WhenApplied">Runs an action once the replicas of some topics (null: all) reflect the metadata up to an offset.</param>
 public sealed record AdminContext(
     int NodeId, string ClusterId, QuorumDriver Quorum, ControllerChannel Controller, Func<BrokerConfig> Config,
-    Action<long, Action> WhenApplied)
+    Action<long, IReadOnlySet<string>?, Action> WhenApplied)
 {
     /// <summary>The authorized operations on a topic when no authorizer is configured, as a bit set indexed by operation code.</summary>
     public static int TopicOperations { get; } = ResourceKinds.GetOperations(ResourceKind.Topic);
@@ -44,14 +44,14 @@ public sealed record AdminContext(
     public MetadataImage Image => Quorum.Publisher.Image;
 
     /// <summary>
-    /// Runs <paramref name="callback"/> on the metadata loop once the local replicas reflect the latest metadata, or after the timeout. The
-    /// timeout keeps a slow disk from blocking every client.
+    /// Runs <paramref name="callback"/> on the metadata loop once the local replicas of the topics reflect the latest metadata, or after
+    /// the timeout. The timeout keeps a slow disk from blocking every client.
     /// </summary>
-    internal void WhenPartitionsReady(long timeoutMs, Action callback) => Quorum.Post(() =>
+    internal void WhenPartitionsReady(IReadOnlySet<string>? topics, long timeoutMs, Action callback) => Quorum.Post(() =>
     {
         var timeout = new LoopTimer(Quorum.Loop, callback);
         timeout.Set(timeoutMs);
-        WhenApplied(Image.EndOffset, () => Quorum.Post(() =>
+        WhenApplied(Image.EndOffset, topics, () => Quorum.Post(() =>
         {
             if (timeout.IsSet)
             {

@@ -55,9 +55,9 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
     /// Sends the committed response once the new partitions are writable, or when half of the client's timeout has elapsed. A client that
     /// times out would retry and receive TOPIC_ALREADY_EXISTS for its own topic. Runs on the metadata loop.
     /// </summary>
-    private protected void RespondWhenPartitionsReady(Request request, TRequest message, TResponse response)
+    private protected void RespondWhenPartitionsReady(Request request, TRequest message, TResponse response, HashSet<string>? topics)
     {
         var elapsedMs = (context.Quorum.Loop.NowUs - request.ReceivedUs) / 1000;
-        context.WhenPartitionsReady(Math.Max(0, (GetTimeoutMs(message) / 2) - elapsedMs), () => request.Complete(response));
+        context.WhenPartitionsReady(topics, Math.Max(0, (GetTimeoutMs(message) / 2) - elapsedMs), () => request.Complete(response));
     }
 }

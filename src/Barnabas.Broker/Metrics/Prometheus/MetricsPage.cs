@@ -36,7 +36,11 @@ internal sealed record MetricsDependencies(
 
 /// <summary>The components of the broker role that the metrics are read from. Immutable.</summary>
 internal sealed record BrokerMetricsDependencies(
-    ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders);
+    ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders)
+{
+    /// <summary>Returns the number of logs that wait for their recovery.</summary>
+    public required Func<int> CountRecovering { get; init; }
+}
 
 /// <summary>
 /// Renders all metrics of a node in the Prometheus text format, under the names that Kafka dashboards query. It reads published state and
@@ -166,6 +170,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         Counter(text, Prefix + "isrexpands_total", dependencies.Changes.Expansions, "Number of ISR expansions");
         Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", broker.Directories.All.Count(d => !d.IsOnline),
             "Number of offline log directories");
+        Gauge(text, "kafka_log_logmanager_remaininglogstorecover", broker.CountRecovering(), "Number of logs that wait for their recovery");
     }
 
     // Only the active controller reports cluster-wide values, so that sums across nodes are correct.

@@ -66,7 +66,7 @@ internal sealed class VoterNode : IAsyncDisposable
         Driver.Load();
         var apis = new HandlerTable(ApiListeners.Controller);
         ApiHandlers.Register(apis, new AdminContext(
-            id, clusterId, Driver, ControllerChannel.Local(Driver), () => live.Broker, (_, applied) => applied()));
+            id, clusterId, Driver, ControllerChannel.Local(Driver), () => live.Broker, (_, _, applied) => applied()));
         var loop = new Loop("network-control", _group.Control, SystemClock.Instance);
         _server = new NetworkServer(
             transport, [loop], new NetworkLimits(), new NetworkLog((_, exception) => _failed.TrySetResult(exception)));

@@ -42,11 +42,11 @@ public sealed class ReplicaDirectoryTests : IDisposable
     {
         var (first, second) = (CreateDirectory("one", 1), CreateDirectory("two", 2));
         var directories = new ReplicaDirectories([first, second], [], _ => false);
-        Assert.Same(first, directories.ChooseDirectory(first.Id, canReplicate: false));
+        Assert.Same(first, directories.ChooseDirectory(first.Id, () => false));
         first.Health.Fail("the test", new IOException("the test"));
-        Assert.Null(directories.ChooseDirectory(first.Id, canReplicate: false));
-        Assert.Null(directories.ChooseDirectory(new Uuid(1, 9), canReplicate: false));
-        Assert.Same(second, directories.ChooseDirectory(second.Id, canReplicate: false));
+        Assert.Null(directories.ChooseDirectory(first.Id, () => false));
+        Assert.Null(directories.ChooseDirectory(new Uuid(1, 9), () => false));
+        Assert.Same(second, directories.ChooseDirectory(second.Id, () => false));
     }
 
     [Fact]
@@ -54,10 +54,10 @@ public sealed class ReplicaDirectoryTests : IDisposable
     {
         var first = CreateDirectory("one", 1);
         var missing = new Uuid(1, 9);
-        Assert.Same(first, new ReplicaDirectories([first], [], _ => false).ChooseDirectory(missing, canReplicate: true));
+        Assert.Same(first, new ReplicaDirectories([first], [], _ => false).ChooseDirectory(missing, () => true));
 
         // The replica may be in the directory that cannot be opened.
-        Assert.Null(new ReplicaDirectories([first], ["/two"], _ => false).ChooseDirectory(missing, canReplicate: true));
+        Assert.Null(new ReplicaDirectories([first], ["/two"], _ => false).ChooseDirectory(missing, () => true));
     }
 
     [Fact]
@@ -66,13 +66,13 @@ public sealed class ReplicaDirectoryTests : IDisposable
         var (first, second) = (CreateDirectory("one", 1), CreateDirectory("two", 2));
         var directories = new ReplicaDirectories([first, second], [], _ => false);
         first.PartitionCount = 1;
-        Assert.Same(second, directories.ChooseDirectory(DirectoryIds.Unassigned, canReplicate: false));
+        Assert.Same(second, directories.ChooseDirectory(DirectoryIds.Unassigned, () => false));
         second.Health.FreeSpace.MarkFull();
-        Assert.Same(first, directories.ChooseDirectory(DirectoryIds.Unassigned, canReplicate: false));
+        Assert.Same(first, directories.ChooseDirectory(DirectoryIds.Unassigned, () => false));
 
         // If all directories are full, the least loaded is chosen.
         first.Health.FreeSpace.MarkFull();
-        Assert.Same(second, directories.ChooseDirectory(DirectoryIds.Unassigned, canReplicate: false));
+        Assert.Same(second, directories.ChooseDirectory(DirectoryIds.Unassigned, () => false));
     }
 
     private ReplicaDirectory CreateDirectory(string name, ulong id)

@@ -284,7 +284,7 @@ public sealed class ReplicaTests
         fixture.Turn(
             produced.Task.Run, () => fixture.Replica.Retire(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the broker stops")));
         Assert.Equal(ErrorCode.None, produced.Result);
-        fixture.Replica.CloseLog();
+        Replica.CloseLogs([fixture.Replica]);
         Assert.Equal(1, fixture.Replica.Log.LogEndOffset);
     }
 

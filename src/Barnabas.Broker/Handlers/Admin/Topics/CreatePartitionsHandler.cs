@@ -20,5 +20,5 @@ public sealed class CreatePartitionsHandler(AdminContext context)
 
     /// <inheritdoc/>
     protected override void Respond(Request request, CreatePartitionsRequest message, CreatePartitionsResponse response) =>
-        RespondWhenPartitionsReady(request, message, response);
+        RespondWhenPartitionsReady(request, message, response, topics: null); // Schedule topics grow along with the requested ones.
 }

@@ -32,7 +32,7 @@ public sealed class CreateTopicsHandler(AdminContext context)
             return;
         }
 
-        RespondWhenPartitionsReady(request, message, response);
+        RespondWhenPartitionsReady(request, message, response, [.. message.Topics.Select(topic => topic.Name)]);
     }
 
     private void AddConfigs(CreateTopicsRequest message, CreateTopicsResponse response)

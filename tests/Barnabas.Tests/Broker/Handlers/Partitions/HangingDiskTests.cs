@@ -15,7 +15,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     private static readonly string[] Directories = ["a", "b", "c", "d"];
     private readonly TestNode _node =
         TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
-    private readonly FaultyDisk _disk = new(new FileDisk());
+    private readonly FaultyDisk _disk = new(new FileDisk()) { CanSyncFileSystem = true };
     private readonly ManualTime _time = new();
     private int _hanging; // The number of calls that have reached the hang.
     private volatile int _released; // This many of those calls are released.
@@ -58,23 +58,32 @@ public sealed class HangingDiskTests : IAsyncLifetime
         Polling.Until(() => Produce(topic, partition) == ErrorCode.None);
     }
 
-    [Theory, InlineData("mkdir"), InlineData("rename")]
-    public void Config_change_waits_for_one_partition_creation_or_deletion_not_for_all(string call)
+    [Fact]
+    public void Config_change_does_not_wait_for_a_partition_creation()
     {
         _node.CreateTopic("t");
-        _node.CreateTopic("old", partitions: 12);
-
-        // Hang only once per partition, because opening a log creates its directory again.
-        Hang((operation, path) => operation == call && Path.GetFileName(path).Split('-')[0] is "old" or "new"
-            && Directory.Exists(path) == (call == "rename"));
+        Hang((call, _) => call == "mkdir");
         using var client = _node.Connect();
-        var creation = QuorumFixture.CreateTopicRequest("new", partitions: 12);
-        creation.TimeoutMs = TimeoutMs;
-        client.SendMessage(call == "mkdir" ? creation : new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["old"] }, 5);
+        client.SendMessage(QuorumFixture.CreateTopicRequest("new", partitions: 12), 5);
         Polling.Until(() => _hanging == 1);
         _node.Set(2, "t", "max.message.bytes", "1");
-        _released = 1;
-        Polling.Until(() => _hanging == 2 && Produce("t", 0) == ErrorCode.MessageTooLarge);
+        Polling.Until(() => Produce("t", 0) == ErrorCode.MessageTooLarge);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Config_change_waits_for_one_batch_of_deletions_not_for_all()
+    {
+        const int BatchSize = 250;
+        _node.CreateTopic("t");
+        _node.CreateTopic("old", partitions: (2 * BatchSize) + 1);
+        Hang((call, path) => call == "rename" && Path.GetFileName(path).StartsWith("old-", StringComparison.Ordinal));
+        using var client = _node.Connect();
+        client.SendMessage(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["old"] }, 5);
+        Polling.Until(() => _hanging == 1);
+        _node.Set(2, "t", "max.message.bytes", "1");
+        _released = 2 * BatchSize;
+        Polling.Until(() => Produce("t", 0) == ErrorCode.MessageTooLarge);
     }
 
     [Fact]

@@ -257,6 +257,8 @@ internal sealed class MovesFixture : IDisposable
             NodeId = 1,
             Loop = new Loop("replicas", Host, Host),
             Removals = new Loop("removals", Host, Host),
+            SmallCreations = new Loop("small creations", Host, Host),
+            LargeCreations = new Loop("large creations", Host, Host),
             Directories = directories,
             Moves = _moves,
             Assign = ReportedAssignments.AddRange,
@@ -273,7 +275,7 @@ internal sealed class MovesFixture : IDisposable
         }
 
         _image = _builder.Build(_image.EndOffset, 1, 1);
-        Replicas.Start(found, _image, () => { });
+        Replicas.Start(found, [], _image, () => { });
     }
 
     /// <summary>Shuts down as the broker does, closing every log in an online directory.</summary>
@@ -298,7 +300,7 @@ internal sealed class MovesFixture : IDisposable
                 continue;
             }
 
-            replicas.ToList().ForEach(replica => replica.CloseLog());
+            Replica.CloseLogs(replicas);
             var checkpoints = new Checkpoints(directory.Files, () => replicas);
             checkpoints.WriteRecoveryPoints();
             checkpoints.WriteLogStarts();

@@ -1,0 +1,240 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Log.Directories;
+
+namespace Barnabas.Cluster.LogManagement;
+
+/// <summary>
+/// Provides a log for each partition that the metadata assigns to this node: one found at startup, one that is still being recovered, or a
+/// new one. Owned by the loop of <see cref="LocalReplicas"/>.
+/// </summary>
+internal sealed class ReplicaOpener
+{
+    private const long RetryUs = 1_000_000;
+    private readonly LocalReplicas _replicas;
+    private readonly LocalReplicasDependencies _dependencies;
+    private readonly DirectoryDisposal _disposal;
+    private readonly BusyNames _busy;
+    private readonly FoundLogs _found;
+    private readonly Dictionary<TopicPartition, RecoveringLog> _recovering = [];
+    private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // creation failed, was reported, and will be retried
+    private bool _isStartup = true;
+
+    public ReplicaOpener(LocalReplicas replicas, DirectoryDisposal disposal, BusyNames busy, LocalReplicasDependencies dependencies)
+    {
+        (_replicas, _disposal, _busy, _dependencies) = (replicas, disposal, busy, dependencies);
+        _found = new FoundLogs(dependencies.Directories);
+        Creations = new LogCreations(dependencies, busy, replicas.Assignments, Plan, OnCreated);
+    }
+
+    public LogCreations Creations { get; }
+
+    private MetadataImage Image => _replicas.Image;
+
+    /// <summary>
+    /// Opens the replicas of the first image, and marks all other logs as stray. <paramref name="done"/> runs once each partition has a
+    /// replica, is being recovered, or is offline.
+    /// </summary>
+    public void Start(IReadOnlyList<FoundLog> logs, IReadOnlyList<RecoveringLog> recovering, Action done)
+    {
+        foreach (var log in logs)
+        {
+            _found.Add(log);
+        }
+
+        foreach (var log in recovering)
+        {
+            _recovering.Add(log.Found.Partition, log);
+            _busy.Add(log.Found.Partition);
+            log.Directory.PartitionCount++;
+        }
+
+        var missing = new List<MissingPartitions>();
+        foreach (var topic in Image.Topics.All)
+        {
+            var local = Enumerable.Range(0, topic.Partitions.Length).Where(index => _replicas.IsLocal(topic, index));
+            Add(missing, topic, [.. local.Where(index => !TryClaim(topic, index))]);
+        }
+
+        _found.Drain(_disposal.MarkStray, _disposal.MarkStray);
+        _disposal.Flush();
+        Creations.Add(Image.EndOffset, missing);
+        Creations.WhenCreated(Image.EndOffset, null, () =>
+        {
+            _isStartup = false;
+            done();
+        });
+    }
+
+    /// <summary>Adds a topic's partitions without a replica to the list, unless they are being recovered.</summary>
+    public void Add(List<MissingPartitions> missing, TopicImage topic, List<int> indexes)
+    {
+        indexes.RemoveAll(index => FindRecovering(topic, index) is not null);
+        if (indexes.Count > 0)
+        {
+            missing.Add(new MissingPartitions(topic.Name, topic.Id, indexes));
+        }
+    }
+
+    /// <summary>Returns the partition's log if it is being recovered and is still wanted; otherwise null.</summary>
+    public RecoveringLog? FindRecovering(TopicImage topic, int index) =>
+        _recovering.GetValueOrDefault(new TopicPartition(topic.Name, index)) is { IsDeleted: null } log && log.Found.TopicId == topic.Id
+            ? log
+            : null;
+
+    /// <summary>Records a partition directory that cannot be opened. The partition is not recreated, and is reported as offline.</summary>
+    public void OnUnopened(ReplicaDirectory directory, PartitionDirectory partition)
+    {
+        _found.AddClosed(directory, partition);
+        if (_recovering.Remove(partition.Partition, out var log))
+        {
+            log.IsPending = false;
+            directory.PartitionCount--;
+            _busy.Release(partition.Partition);
+            Creations.Add(Image.EndOffset, [new(partition.Partition.Topic, partition.TopicId!.Value, [partition.Partition.Partition])]);
+        }
+    }
+
+    /// <summary>Opens the replica of a recovered log, or disposes of the log if its partition was removed meanwhile.</summary>
+    public void OnRecovered(RecoveringLog recovering, PartitionLog log)
+    {
+        var (directory, topicId) = (recovering.Directory, recovering.Found.TopicId!.Value);
+        _recovering.Remove(log.Partition);
+        if (recovering.IsDeleted is { } isDeleted)
+        {
+            recovering.IsPending = false;
+            log.Abandon();
+            var shard = directory.Shards.GetShard(topicId, log.Partition.Partition);
+            _replicas.DisposeOf(log, shard, directory, isDeleted, _replicas.BeginRound());
+            return;
+        }
+
+        _replicas.Open(topicId, log, directory, directory.Files.HighWatermarks.FindLoaded(log.Partition) ?? 0);
+        recovering.IsPending = false;
+        _busy.Release(log.Partition);
+    }
+
+    // Other logs with this name belong to another topic ID, or were abandoned before their topic ID was written.
+    private bool TryClaim(TopicImage topic, int index)
+    {
+        var name = new TopicPartition(topic.Name, index);
+        _found.KeepClosed(name);
+        if (_found.Claim(name, topic.Id, topic.Partitions[index].GetDirectory(_dependencies.NodeId), _disposal.MarkStray) is not { } found)
+        {
+            return false;
+        }
+
+        found.Directory.PartitionCount++;
+        _replicas.Open(topic.Id, found.Log, found.Directory, found.Directory.Files.HighWatermarks.FindLoaded(name) ?? 0);
+        return true;
+    }
+
+    // A queued partition may since have been deleted or reassigned.
+    private TopicImage? FindIfMissing(Uuid topicId, int index) =>
+        _replicas.Table.Find(topicId, index) is null && Image.Topics.Find(topicId) is { } topic && _replicas.IsLocal(topic, index)
+            ? topic
+            : null;
+
+    private PlannedLog? Plan(Uuid topicId, int index)
+    {
+        if (FindIfMissing(topicId, index) is not { } topic)
+        {
+            _delayed.Remove((topicId, index));
+            return null;
+        }
+
+        var name = new TopicPartition(topic.Name, index);
+        var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
+        if (_found.IsClosed(name))
+        {
+            _replicas.Assignments.AddOffline(topicId, index, assigned, DirectoryIds.Lost);
+            return null;
+        }
+
+        var directory = _replicas.Moves.TakePreferredDirectory(name) ?? _replicas.Placer.ChooseDirectory(topic, index, _isStartup);
+        if (directory is null)
+        {
+            return null;
+        }
+
+        directory.PartitionCount++;
+        var planned = new PlannedLog(directory, new NewLog(name, topicId, _replicas.GetConfig(topic.Name)));
+        return _isStartup && directory.Id == assigned && TryRestoreStray(planned) ? null : planned;
+    }
+
+    // An earlier startup may have marked the partition as stray because it started with outdated metadata. Returns false if it did not.
+    private bool TryRestoreStray(PlannedLog planned)
+    {
+        var (directory, (name, topicId, config)) = planned;
+        try
+        {
+            if (directory.Files.RestoreStray(name, topicId, config, _dependencies.Loop.NowWallMs) is not { } restored)
+            {
+                return false;
+            }
+
+            _dependencies.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
+            _replicas.Open(topicId, restored.Log, directory, highWatermark: 0);
+        }
+        catch (IOException e)
+        {
+            OnFailed([planned], e);
+        }
+
+        return true;
+    }
+
+    private void OnCreated(PlannedLog[] planned, PartitionLog[]? logs, IOException? error)
+    {
+        if (logs is null)
+        {
+            OnFailed(planned, error!);
+            Array.ForEach(planned, failed => _busy.Release(failed.Log.Partition));
+            return;
+        }
+
+        foreach (var ((directory, (name, topicId, _)), log) in planned.Zip(logs))
+        {
+            _delayed.Remove((topicId, name.Partition));
+            if (FindIfMissing(topicId, name.Partition) is null)
+            {
+                log.Abandon();
+                directory.PartitionCount--;
+                _disposal.Add(new UnwantedDirectory(directory, name, log.DirectoryPath, DeleteDelayMs: 0), () => _busy.Release(name));
+                continue;
+            }
+
+            _replicas.Open(topicId, log, directory, highWatermark: 0);
+            _busy.Release(name);
+        }
+    }
+
+    private void OnFailed(PlannedLog[] planned, IOException error)
+    {
+        var directory = planned[0].Directory;
+        var names = planned.Length == 1 ? $"{planned[0].Log.Partition}" : $"{planned[0].Log.Partition} and {planned.Length - 1} more";
+        directory.PartitionCount -= planned.Length;
+        if (error is not ResourceExhaustedException exhausted)
+        {
+            directory.Health.Fail($"opening {names}", error);
+            return;
+        }
+
+        directory.Health.OnResourceExhausted(exhausted);
+        if (planned.Count(failed => _delayed.Add((failed.Log.TopicId, failed.Log.Partition.Partition))) > 0)
+        {
+            _dependencies.Report($"cannot create {names} yet, and will retry: {error.Message}");
+        }
+
+        List<MissingPartitions> missing =
+        [
+            .. planned.Select(failed => failed.Log).GroupBy(log => log.TopicId).Select(logs =>
+                new MissingPartitions(logs.First().Partition.Topic, logs.Key, [.. logs.Select(log => log.Partition.Partition)])),
+        ];
+        _dependencies.Loop.Timers.Set(new ActionTimer(() => Creations.Add(Image.EndOffset, missing)), _dependencies.Loop.NowUs + RetryUs);
+    }
+}

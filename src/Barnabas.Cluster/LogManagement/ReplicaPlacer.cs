@@ -1,0 +1,62 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+
+namespace Barnabas.Cluster.LogManagement;
+
+/// <summary>
+/// Decides where a replica without a log may be created, and reports the directories of replicas, or that they are offline, to the
+/// controller. Owned by the loop of <see cref="LocalReplicas"/>.
+/// </summary>
+internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, DirectoryAssignments assignments, Func<MetadataImage> image)
+{
+    /// <summary>
+    /// Whether this broker may report a replica that is empty or outdated. Once reported, the replica can be elected, and the other
+    /// replicas then truncate to match it. That is acceptable only if it is outside the ISR or unclean elections are enabled.
+    /// </summary>
+    public bool MayLackRecords(string topic, PartitionImage partition) =>
+        partition.CanBeReplicatedTo(dependencies.NodeId) || dependencies.AllowsUncleanElection(image(), topic);
+
+    /// <summary>Returns the directory for a new log. If creating it would lose data, reports it as offline and returns null.</summary>
+    public ReplicaDirectory? ChooseDirectory(TopicImage topic, int index, bool isStartup)
+    {
+        var assigned = topic.Partitions[index].GetDirectory(dependencies.NodeId);
+        var directory = dependencies.Directories.ChooseDirectory(assigned, () => MayLackRecords(topic.Name, topic.Partitions[index]));
+        if (directory is null)
+        {
+            ReportMissing(new TopicPartition(topic.Name, index), topic.Id, assigned, isStartup);
+        }
+
+        return directory;
+    }
+
+    /// <summary>Reports the replica's directory, unless that would make an outdated replica electable.</summary>
+    public void ReportDirectory(Replica replica, PartitionImage partition)
+    {
+        var assigned = partition.GetDirectory(dependencies.NodeId);
+        if (assigned != DirectoryIds.Outdated || MayLackRecords(replica.Partition.Topic, partition))
+        {
+            assignments.Add(replica, dependencies.Directories.GetDirectory(replica), assigned);
+        }
+    }
+
+    private void ReportMissing(TopicPartition name, Uuid topicId, Uuid assigned, bool isStartup)
+    {
+        if (!dependencies.Directories.AreAllOnline)
+        {
+            dependencies.Report(
+                $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
+            return;
+        }
+
+        assignments.AddOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
+        if (assigned != DirectoryIds.Missing || isStartup)
+        {
+            dependencies.Report(
+                $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
+                + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
+                + $"--topic {name.Topic} --partition {name.Partition}'");
+        }
+    }
+}
