@@ -62,7 +62,7 @@ internal sealed class StartupLogLoader(
     public void RecoverRemaining(MetadataImage image) => _loop.Post(new ActionTask(() =>
     {
         var (logs, beganUs, next) = (_recovering, dependencies.Clock.MonotonicUs, -1);
-        _isRecovering = logs.Count > 0;
+        _isRecovering = logs.Count > 0 && _stopped is null;
         if (!_isRecovering)
         {
             return;

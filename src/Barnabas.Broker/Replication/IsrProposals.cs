@@ -160,9 +160,11 @@ internal sealed class IsrProposals(
         controller.Send<AlterPartitionResponse>(request, AlterPartitionRequest.HighestVersion, long.MaxValue, (error, response) =>
             loop.Post(new ActionTask(() =>
             {
+                var errors = GetErrors(response);
+                var fallback = response is { ErrorCode: not ErrorCode.None } ? response.ErrorCode : ErrorCode.UnknownServerError;
                 foreach (var (replica, proposal) in proposals)
                 {
-                    OnResponse(replica, proposal, GetError(response, replica));
+                    OnResponse(replica, proposal, errors.GetValueOrDefault((replica.TopicId, replica.Partition.Partition), fallback));
                 }
 
                 End();
@@ -194,9 +196,14 @@ internal sealed class IsrProposals(
         SendNext();
     }
 
-    private static ErrorCode GetError(AlterPartitionResponse? response, Replica replica) =>
-        response is null ? ErrorCode.UnknownServerError
-        : response.ErrorCode != ErrorCode.None ? response.ErrorCode
-        : response.Topics.Find(topic => topic.TopicId == replica.TopicId)?.Partitions
-            .Find(partition => partition.PartitionIndex == replica.Partition.Partition)?.ErrorCode ?? ErrorCode.UnknownServerError;
+    private static Dictionary<(Uuid TopicId, int Partition), ErrorCode> GetErrors(AlterPartitionResponse? response)
+    {
+        var errors = new Dictionary<(Uuid TopicId, int Partition), ErrorCode>();
+        foreach (var topic in response is { ErrorCode: ErrorCode.None } ? response.Topics : [])
+        {
+            topic.Partitions.ForEach(partition => errors.TryAdd((topic.TopicId, partition.PartitionIndex), partition.ErrorCode));
+        }
+
+        return errors;
+    }
 }

@@ -109,10 +109,10 @@ internal sealed class ReplicaFetcher
         {
             followed.BackoffTimer?.Cancel();
             _catchUp.Release(followed);
-            _updated.Remove(followed);
             Forget(followed);
             if (_partitions.Count == 0)
             {
+                _updated.Clear();
                 _nextWarningUs = null;
                 SetLost(isLost: false);
             }
@@ -163,6 +163,9 @@ internal sealed class ReplicaFetcher
             _updated.Clear();
             _updated.AddRange(_partitions.Values.Where(followed => !followed.IsBusy));
         }
+
+        // Removed partitions are dropped here, because searching the list for each would be quadratic when a leader goes away.
+        _updated.RemoveAll(followed => !IsCurrent(followed));
 
         // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
         var later = _updated.FindAll(followed => _forgotten.Contains(followed.Key));

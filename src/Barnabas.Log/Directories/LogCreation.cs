@@ -14,33 +14,20 @@ internal static class LogCreation
     internal static List<OpenedLog> Run(IDisk disk, string root, (string Name, NewLog Log)[] logs, long startOffset, long nowMs)
     {
         var paths = Array.ConvertAll(logs, log => Path.Join(root, log.Name));
-        using (var batch = new SyncBatch(disk))
-        {
-            for (var i = 0; i < logs.Length; i++)
-            {
-                FaultPoint.Here("create.before-directory");
-                disk.CreateDirectory(paths[i]);
-                FaultPoint.Here("create.before-metadata");
-                PartitionMetadataFile.Write(batch, paths[i], logs[i].Log.TopicId);
-                batch.SyncDirectory(paths[i]);
-            }
-
-            batch.SyncDirectory(root);
-            batch.Commit();
-        }
-
+        var added = Array.FindAll(paths, path => !disk.DirectoryExists(path));
         var opened = new List<OpenedLog>(logs.Length);
         try
         {
-            for (var i = 0; i < logs.Length; i++)
+            CreateDirectories(disk, root, paths.Zip(logs, (path, log) => (path, log.Log.TopicId)));
+            foreach (var (path, (_, log)) in paths.Zip(logs))
             {
                 FaultPoint.Here("create.before-log");
                 opened.Add(PartitionLog.Open(new LogOpenRequest
                 {
                     Disk = disk,
-                    DirectoryPath = paths[i],
-                    Partition = logs[i].Log.Partition,
-                    Config = logs[i].Log.Config,
+                    DirectoryPath = path,
+                    Partition = log.Partition,
+                    Config = log.Config,
                     NowMs = nowMs,
                     IsClean = true,
                     LogStartOffset = startOffset,
@@ -49,10 +36,29 @@ internal static class LogCreation
 
             return opened;
         }
-        catch (IOException)
+        catch (IOException e)
         {
             opened.ForEach(log => log.Log.Abandon());
+
+            // The retry may choose another log directory, and the next startup would then find each partition twice.
+            Array.ForEach(e is ResourceExhaustedException ? added : [], disk.DeleteDirectory);
             throw;
         }
+    }
+
+    private static void CreateDirectories(IDisk disk, string root, IEnumerable<(string Path, Uuid TopicId)> partitions)
+    {
+        using var batch = new SyncBatch(disk);
+        foreach (var (path, topicId) in partitions)
+        {
+            FaultPoint.Here("create.before-directory");
+            disk.CreateDirectory(path);
+            FaultPoint.Here("create.before-metadata");
+            PartitionMetadataFile.Write(batch, path, topicId);
+            batch.SyncDirectory(path);
+        }
+
+        batch.SyncDirectory(root);
+        batch.Commit();
     }
 }

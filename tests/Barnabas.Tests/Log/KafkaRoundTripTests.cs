@@ -48,6 +48,22 @@ public sealed class KafkaRoundTripTests : IDisposable
         Produce("snappy");
         _kafka.Stop(kill: false);
         Append(expectClean: true, closeClean: true);
+
+        CloseWithoutIndexes();
+        _kafka.Start();
+        AssertConsumed();
+    }
+
+    // Leaves the log as a broker with many partitions would, if it had created the log itself.
+    private void CloseWithoutIndexes()
+    {
+        using var directory = LogDirectory.Open(_disk, _folder.At("logs"), new Uuid(1, 1));
+        var found = directory.Partitions.Single(p => p.Partition == Partition);
+        List<string> GetDerivedFiles() =>
+            [.. Directory.GetFiles(found.Path).Where(path => Path.GetExtension(path) is not (".log" or ".metadata"))];
+        GetDerivedFiles().ForEach(File.Delete);
+        PartitionLog.CloseAll([directory.OpenLog(found, LogConfig.Default, NowMs).Log], omitsSmallIndexes: true);
+        Assert.Empty(GetDerivedFiles());
     }
 
     private void Produce(string codec)

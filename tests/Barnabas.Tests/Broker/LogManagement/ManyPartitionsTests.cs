@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
@@ -90,6 +91,24 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
         Assert.Equal(0, Produce("t", 0, PartitionServer.Batch("x")));
         Polling.Until(() => Directory.GetDirectories(_node.At("data"), "t-*").Length == 1, "the old directories are removed");
         Assert.EndsWith($"{topicId}", File.ReadAllText(_node.At("data/t-0/partition.metadata")));
+    }
+
+    [Fact]
+    public void Batch_that_finds_the_disk_full_leaves_no_directory_and_is_retried()
+    {
+        _disk.Before = (call, path) =>
+        {
+            if (call == "create" && path.EndsWith(Path.Join("t-2", "00000000000000000000.log"), StringComparison.Ordinal) && !_isReleased)
+            {
+                throw new DiskFullException("ENOSPC", 28);
+            }
+        };
+        using var client = _node.Connect();
+        client.SendMessage(QuorumFixture.CreateTopicRequest("t", partitions: 3), 5);
+        Polling.Until(() => _node.Log.Contains("cannot create t-0 and 2 more yet", StringComparison.Ordinal)
+            && Directory.GetDirectories(_node.At("data"), "t-*").Length == 0);
+        _isReleased = true;
+        Polling.Until(() => File.Exists(_node.At("data/t-2/00000000000000000000.log")));
     }
 
     [Fact]
