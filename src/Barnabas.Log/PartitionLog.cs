@@ -30,6 +30,9 @@ public sealed class PartitionLog
     private long _logStart, _logEnd, _writtenEnd, _highWatermark; // _logEnd includes staged batches; views do not.
     private int _generation;
 
+    // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
+    private long _durableEntriesStart = long.MaxValue, _journalSyncedEnd;
+
     internal PartitionLog(LoadedLog loaded)
     {
         _disk = loaded.Disk;
@@ -66,8 +69,29 @@ public sealed class PartitionLog
     /// <summary>The offset of the next record, counting staged batches.</summary>
     public long LogEndOffset => _logEnd;
 
-    /// <summary>The offset below which the log is known to be durable.</summary>
+    /// <summary>The offset below which the log's own files are known to be durable.</summary>
     public long RecoveryPoint { get; private set; }
+
+    /// <summary>The offset below which the records survive a power failure, in the log's files or in the shared journal.</summary>
+    public long DurableEndOffset => Math.Max(RecoveryPoint, _journalSyncedEnd);
+
+    /// <summary>Whether a sync of the shared journal makes all written records durable.</summary>
+    public bool IsFlushedByJournalSync => _durableEntriesStart <= DurableEndOffset;
+
+    /// <summary>
+    /// The size of the staged batches, or 0 if the shared journal cannot take them. It never takes the first write of a segment, so that
+    /// replaying it never has to create a file.
+    /// </summary>
+    public int JournalableBytes => _writer.JournalableBytes;
+
+    /// <summary>
+    /// Whether the shared journal has entries for this log. The log must then not be truncated, nor its directory renamed, because a replay
+    /// would write those entries again.
+    /// </summary>
+    public bool IsInJournal => JournaledSegmentCount > 0;
+
+    /// <summary>Whether some written bytes are only in the shared journal and its cache.</summary>
+    public bool HasCachedBytes => Active.Lease.Journaled is { CachedBytes: > 0 };
 
     /// <summary>The latest leader epoch in the log, or -1.</summary>
     public int LatestEpoch => _epochs.Latest;
@@ -86,6 +110,10 @@ public sealed class PartitionLog
     internal ProducerStates Producers => _producers;
 
     internal LeaderEpochs Epochs => _epochs;
+
+    internal SegmentWriter Writer => _writer;
+
+    internal int JournaledSegmentCount { get; set; }
 
     private Segment Active => _writer.Active;
 
@@ -227,10 +255,32 @@ public sealed class PartitionLog
 
         Check.That(!IsFailed);
         IsFailed = true; // Remains set if the write throws.
+        _durableEntriesStart = long.MaxValue;
         var bytes = _writer.WriteStaged(Config);
         IsFailed = false;
         _writtenEnd = _logEnd;
         return bytes;
+    }
+
+    /// <summary>Moves the bytes that the shared journal caches to the active segment. After a failure, they stay cached.</summary>
+    public void WriteBack() => _writer.WriteBack();
+
+    /// <summary>
+    /// Records that the journal was synced after the log ended at this offset, with <see cref="IsFlushedByJournalSync"/>.
+    /// </summary>
+    public void OnJournalSynced(long endOffset)
+    {
+        Check.That(endOffset <= _writtenEnd);
+        _journalSyncedEnd = Math.Max(_journalSyncedEnd, endOffset);
+    }
+
+    /// <summary>Counts the staged batches as written, because the shared journal has them.</summary>
+    internal void OnJournaled(bool isDurable)
+    {
+        Check.That(!IsFailed);
+        _writer.OnJournaled(Config);
+        _durableEntriesStart = isDurable ? Math.Min(_durableEntriesStart, _writtenEnd) : long.MaxValue;
+        _writtenEnd = _logEnd;
     }
 
     /// <summary>
@@ -286,11 +336,12 @@ public sealed class PartitionLog
     /// <summary>
     /// Creates a job that flushes sealed segments with their indexes, producer snapshots and leader epochs. It covers the oldest segments
     /// first, and possibly not all. With <paramref name="includeActive"/>, it covers everything, including the active segment. Run the job
-    /// on a background thread, then pass it to <see cref="CompleteFlush"/>.
+    /// on a background thread, then pass it to <see cref="CompleteFlush"/>. The active segment needs <see cref="WriteBack"/> first.
     /// </summary>
     public FlushJob BeginFlush(bool includeActive)
     {
         WriteStaged();
+        Check.That(!includeActive || !HasCachedBytes);
         return includeActive
             ? _backlog.Take(Active, _logEnd, _generation, _epochs)
             : _backlog.TakeOldest(Active.BaseOffset, _generation, _epochs);
@@ -391,7 +442,7 @@ public sealed class PartitionLog
     /// </summary>
     public void TruncateFully(long newStart, long nowMs)
     {
-        Check.That(!HasStaged);
+        Check.That(!HasStaged && !IsInJournal);
         RunOrFail(() =>
         {
             Compaction.FinishSwap();
@@ -502,6 +553,7 @@ public sealed class PartitionLog
         _logStart = Math.Min(_logStart, logEnd);
         _highWatermark = Math.Min(_highWatermark, logEnd);
         RecoveryPoint = Math.Min(RecoveryPoint, logEnd);
+        (_durableEntriesStart, _journalSyncedEnd) = (long.MaxValue, Math.Min(_journalSyncedEnd, logEnd));
         _epochs = epochs;
     }
 

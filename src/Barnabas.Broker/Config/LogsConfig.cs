@@ -1,4 +1,5 @@
 using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log.Compaction;
 namespace Barnabas.Broker.Config;
 
@@ -25,7 +26,12 @@ public sealed class LogsConfig
         Cleaner = new CleanerSettings(
             config.Long("log.cleaner.backoff.ms"), config.Double("log.cleaner.io.max.bytes.per.second"), memory, cleaners);
         MaxReplicaLagTimeMs = config.Long("replica.lag.time.max.ms");
+        JournalMode =
+            config.Text("barnabas.log.journal") switch { "on" => JournalMode.On, "off" => JournalMode.Off, _ => JournalMode.Auto };
     }
+
+    /// <summary>When the shared journal is used.</summary>
+    internal JournalMode JournalMode { get; }
 
     /// <summary>Whether a missing topic is created when a client requests its metadata.</summary>
     public bool AutoCreateTopics { get; }

@@ -9,6 +9,7 @@ using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Inspection;
 using Barnabas.Log.Recovery;
+using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Broker.LogManagement;
 
@@ -88,6 +89,14 @@ public sealed class DataCheck(string path)
         {
             yield return openError!;
             yield break;
+        }
+
+        if (directory.HasJournal)
+        {
+            yield return new DataProblem(
+                Path.Join(root, JournalFormat.DirectoryName),
+                "the shared journal may have records that the segments lack; run 'barnabas log replay' first to check those too",
+                "replays the journal");
         }
 
         foreach (var problem in CheckMetadata(root, isSelected))

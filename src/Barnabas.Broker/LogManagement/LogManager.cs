@@ -11,6 +11,7 @@ using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log.Directories;
 namespace Barnabas.Broker.LogManagement;
 
@@ -79,6 +80,7 @@ internal sealed class LogManager : IMetadataSubscriber
         });
         _loader = new StartupLogLoader(dependencies, Replicas, Directories, Fail);
         _maintenance = [.. Directories.All.Select(CreateMaintenance)];
+        Journals = [.. Directories.All.Select(CreateJournal)];
         _cleaner = new LogCleaner(
             Replicas.Table,
             () => dependencies.Config.Cleaner,
@@ -95,6 +97,9 @@ internal sealed class LogManager : IMetadataSubscriber
 
     /// <summary>The number of logs that wait for their recovery after a crash. Any thread may read it.</summary>
     public int RecoveringCount => _loader.Recovering.Count();
+
+    /// <summary>The shared journal of each directory, in the order of <see cref="Directories"/>.</summary>
+    public SharedJournal[] Journals { get; }
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta) => Replicas.OnMetadata(delta);
@@ -133,6 +138,7 @@ internal sealed class LogManager : IMetadataSubscriber
         // The cleaner stops first. It may be waiting for maintenance, so maintenance must stop waiting for disk space. The moves stop next,
         // so that completed moves are applied before the replicas are listed.
         Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.StopWaitingForSpace());
+        Array.ForEach(Journals, journal => journal.StopWaitingForSpace());
         AsyncSteps.RunInSequence(
             [
                 _loader.Stop,
@@ -140,6 +146,7 @@ internal sealed class LogManager : IMetadataSubscriber
                 _moves.Stop,
                 Replicas.Stop,
                 done => AsyncSteps.RunConcurrently(Replicas.Table.Snapshot().GroupBy(replica => replica.Shard).Select(Retire), done),
+                done => AsyncSteps.RunConcurrently(Journals.Select<SharedJournal, Action<Action>>(journal => journal.Stop), done),
                 done => AsyncSteps.RunConcurrently(
                     _maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop), done),
             ],
@@ -181,6 +188,24 @@ internal sealed class LogManager : IMetadataSubscriber
         var loop = new Loop(
             $"maintenance {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
         return new DirectoryMaintenance(directory, Replicas.Table, _loader, loop, GetMaintenanceIntervals(config.Broker), space);
+    }
+
+    private SharedJournal CreateJournal(ReplicaDirectory directory)
+    {
+        var config = _dependencies.Config;
+        var settings = new JournalSettings
+        {
+            GetMode = () => config.Broker.Logs.JournalMode,
+            CacheBytes = config.Broker.Int("barnabas.log.journal.cache.bytes"),
+            CheckpointMs = config.Broker.Int("barnabas.log.journal.checkpoint.ms"),
+        };
+        return new SharedJournal(
+            new JournalDependencies(
+                settings, directory.Files, directory.Health, CreateLoop("journal"), CreateLoop("journal deletions"),
+                _dependencies.Randomness.Split()),
+            directory.Shards.All);
+
+        Loop CreateLoop(string name) => new($"{name} {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock);
     }
 
     private static MaintenanceIntervals GetMaintenanceIntervals(BrokerConfig config) => new()

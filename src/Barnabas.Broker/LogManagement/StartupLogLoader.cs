@@ -113,6 +113,7 @@ internal sealed class StartupLogLoader(
             try
             {
                 directory.Files.ClearCleanShutdown();
+                ReplayJournal(directory.Files);
             }
             catch (IOException e)
             {
@@ -128,6 +129,18 @@ internal sealed class StartupLogLoader(
         if (!dependencies.Directories.Logs.Contains(dependencies.Directories.Metadata))
         {
             dependencies.Directories.Metadata.ClearCleanShutdown();
+        }
+    }
+
+    private void ReplayJournal(LogDirectory files)
+    {
+        if (files.ReplayJournal() is { } replay)
+        {
+            dependencies.Log.Info("recovery", $"{files.Path}: {replay}");
+            foreach (var warning in replay.Warnings)
+            {
+                dependencies.Log.Warn("recovery", warning);
+            }
         }
     }
 

@@ -232,7 +232,10 @@ public sealed class BrokerNode : IAsyncDisposable
         Broker = core.Broker is { } broker
             ? new BrokerMetricsDependencies(
                 broker.Logs.Replicas.Table, broker.Logs.Directories, broker.Coordinators.Groups, http.Traffic,
-                new RemoteLeaders(broker.MetricsConnections)) { CountRecovering = () => broker.Logs.RecoveringCount }
+                new RemoteLeaders(broker.MetricsConnections))
+            {
+                CountRecovering = () => broker.Logs.RecoveringCount, Journals = broker.Logs.Journals,
+            }
             : null,
     });
 

@@ -68,7 +68,7 @@ internal sealed class CleanerThread
     /// </summary>
     public void Begin(Replica replica, CompactionPlan plan, CompactionOptions order, bool skipsBackoff) => OnShard(replica, () =>
     {
-        var job = IsOffline(replica) ? null : replica.Log.Compaction.Begin(plan, order);
+        var job = IsOffline(replica) || !replica.Flushes.TryWriteBack() ? null : replica.Log.Compaction.Begin(plan, order);
         _loop.Post(new ActionTask(() =>
         {
             (_replica, _job, _bytesCounted, _skipsBackoff) = (replica, job, 0, skipsBackoff);

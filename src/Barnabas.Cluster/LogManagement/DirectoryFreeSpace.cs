@@ -20,6 +20,9 @@ public sealed class DirectoryFreeSpace
     /// <summary>Called to request an early measurement after many writes. Set once; called on any thread.</summary>
     internal Action? MeasureSoon { get; set; }
 
+    /// <summary>Returns whether client appends would still be accepted after this many more bytes. Thread-safe.</summary>
+    internal bool Has(long bytes) => Volatile.Read(ref _written) + bytes < Volatile.Read(ref _availableBytes);
+
     /// <summary>Records written bytes. Thread-safe.</summary>
     internal void RecordWrite(int bytes)
     {

@@ -38,10 +38,16 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
         if (log.HasStaged)
         {
             var startUs = loop.MeasureUs();
-            FreeSpace.RecordWrite(log.WriteStaged());
-            var endUs = loop.MeasureUs();
-            SlowDisk.RecordWrite(endUs - startUs, endUs, loop);
+            RecordWrite(log.WriteStaged(), startUs, loop);
         }
+    }
+
+    /// <summary>Records the size and latency of a write that has just ended. Runs on the shard that wrote.</summary>
+    internal void RecordWrite(int bytes, long startUs, Loop loop)
+    {
+        FreeSpace.RecordWrite(bytes);
+        var endUs = loop.MeasureUs();
+        SlowDisk.RecordWrite(endUs - startUs, endUs, loop);
     }
 
     /// <summary>Called on the reporting thread when a resource other than disk space is exhausted. Set once, before first use.</summary>

@@ -328,7 +328,7 @@ public sealed class LocalReplicas
     internal void DisposeOf(PartitionLog log, PartitionShard shard, ReplicaDirectory directory, bool isDeleted, ChangeRound round) =>
 
         // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
-        shard.Maintenance.AfterLogRemoved(log, () => Post(() =>
+        shard.AfterLogRemoved(log, () => Post(() =>
         {
             directory.PartitionCount--;
             long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;

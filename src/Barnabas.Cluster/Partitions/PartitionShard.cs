@@ -2,6 +2,10 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.WriteAhead;
+using Barnabas.Log;
+
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
@@ -11,6 +15,7 @@ namespace Barnabas.Cluster.Partitions;
 public sealed class PartitionShard
 {
     private readonly List<Replica> _touched = [];
+    private readonly List<FollowTask> _followTasks = [];
     private AppendTask? _firstEnding;
     private AppendTask? _lastEnding;
 
@@ -34,6 +39,9 @@ public sealed class PartitionShard
     /// <summary>Runs the slow work for this shard's logs. Set once, before the first replica is created.</summary>
     internal LogMaintenance Maintenance { get; set; } = null!;
 
+    /// <summary>The shard's part of the shared journal, or null. Set once, before the first replica is created.</summary>
+    internal ShardJournal? Journal { get; set; }
+
     /// <summary>Creates the state machine of a schedule partition, on any thread. Set once, before the first replica is created.</summary>
     internal Func<Replica, ReplicaStateMachine>? CreateScheduler { get; set; }
 
@@ -45,7 +53,13 @@ public sealed class PartitionShard
     internal void OnTouched(Replica replica)
     {
         Loop.CheckOwned();
-        _touched.Add(replica);
+
+        // A replica that has published in the middle of the turn is still in the list.
+        if (!replica.IsInTurn)
+        {
+            replica.IsInTurn = true;
+            _touched.Add(replica);
+        }
     }
 
     /// <summary>Registers a task whose parts are staged, to be completed after the turn has written them.</summary>
@@ -63,6 +77,25 @@ public sealed class PartitionShard
 
         _lastEnding = task;
     }
+
+    /// <summary>Registers a follower's task whose batches are staged, to be completed after the turn has written them.</summary>
+    internal void CompleteAtTurnEnd(FollowTask task) => _followTasks.Add(task);
+
+    /// <summary>
+    /// Runs <paramref name="action"/> on any thread once no job, checkpoint or journal entry refers to an abandoned log of this shard, so
+    /// that its directory can be renamed. Thread-safe.
+    /// </summary>
+    internal void AfterLogRemoved(PartitionLog log, Action action) => Loop.Post(new ActionTask(() =>
+    {
+        if (log.IsInJournal)
+        {
+            Journal!.Shared.AfterDrain(() => Maintenance.AfterLogRemoved(log, action));
+        }
+        else
+        {
+            Maintenance.AfterLogRemoved(log, action);
+        }
+    }));
 
     /// <summary>Fails the replica's appends and takes its directory offline after an I/O error.</summary>
     internal void OnDiskFailure(Replica replica, IOException error)
@@ -108,13 +141,26 @@ public sealed class PartitionShard
 
     private void EndTurn()
     {
+        if (_touched.Count > 0)
+        {
+            Journal?.WriteTurn(_touched);
+        }
+
         // Ending one replica's turn can touch another, because a coordinator may append when its high watermark advances.
         for (var i = 0; i < _touched.Count; i++)
         {
+            _touched[i].IsInTurn = false;
             _touched[i].EndTurn();
         }
 
         _touched.Clear();
+        Journal?.EndTurn();
+        foreach (var task in _followTasks)
+        {
+            task.Complete();
+        }
+
+        _followTasks.Clear();
         while (_firstEnding is { } task)
         {
             _firstEnding = task.NextInTurn;

@@ -86,6 +86,9 @@ public sealed class Replica
     /// <summary>The coordinator or scheduler of this partition, or null. Use only on the shard.</summary>
     public ReplicaStateMachine? StateMachine { get; private set; }
 
+    /// <summary>Whether the shard will call <see cref="EndTurn"/> in its current turn. Use only on the shard.</summary>
+    internal bool IsInTurn { get; set; }
+
     /// <summary>Whether acks=1 must wait for a flush or for the followers. Use only on the shard.</summary>
     internal bool DelaysAcks => _isHandingOver || _state.Config.MaxUnflushedRecords != long.MaxValue;
 

@@ -10,23 +10,26 @@ namespace Barnabas.Cluster.Partitions;
 /// </summary>
 internal sealed class ReplicaFlushes(Replica replica)
 {
-    private bool _isRunning;
+    private const long RetryUs = 500_000;
+    private bool _isRunning, _isCounted;
+    private int _journalSyncs;
+    private long _journalSyncEnd;
     private int _deletes;
     private bool _isDue;
     private ActionTimer? _timer;
 
     /// <summary>
-    /// The offset that this replica counts as stored: the log end offset, or the recovery point if too many records are unflushed.
+    /// The offset that this replica counts as stored: the log end offset, or the durable end offset if too many records are unflushed.
     /// </summary>
     public long StoredEndOffset =>
-        UnflushedCount > Config.MaxUnflushedRecords ? Math.Min(Log.RecoveryPoint, Log.LogEndOffset) : Log.LogEndOffset;
+        UnflushedCount > Config.MaxUnflushedRecords ? Math.Min(Log.DurableEndOffset, Log.LogEndOffset) : Log.LogEndOffset;
 
     private PartitionLog Log => replica.Log;
 
     private LogConfig Config => replica.State.Config;
 
     // The number of records that are not known to be on disk.
-    private long UnflushedCount => Log.LogEndOffset - Log.RecoveryPoint;
+    private long UnflushedCount => Log.LogEndOffset - Log.DurableEndOffset;
 
     /// <summary>
     /// Starts a flush if one is due; called at the end of a turn. Only one flush runs at a time, and the next flush covers all appends that
@@ -34,28 +37,58 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// </summary>
     public void FlushIfNeeded()
     {
-        var includesActive = UnflushedCount > (_isDue ? 0 : Config.MaxUnflushedRecords);
-        if (!_isRunning && (includesActive || Log.HasFlushWork))
+        var isAwaited = UnflushedCount > Config.MaxUnflushedRecords;
+        if (isAwaited && Log.IsFlushedByJournalSync && !Log.HasStaged)
+        {
+            AwaitJournalSync();
+            isAwaited = false;
+        }
+
+        var includesActive = isAwaited || (_isDue && Log.LogEndOffset > Log.RecoveryPoint);
+        if (!_isRunning && includesActive && !TryWriteBack())
+        {
+            SetTimer(replica.Shard.Loop.NowUs + RetryUs);
+        }
+        else if (!_isRunning && (includesActive || Log.HasFlushWork))
         {
             _isRunning = true;
             _isDue &= !includesActive;
+            SetCounted(isAwaited);
             replica.Shard.Maintenance.Flush(replica, includesActive);
         }
-        else if (UnflushedCount > 0 && Config.FlushMs != long.MaxValue && _timer is not { IsSet: true })
+        else if (Config.FlushMs != long.MaxValue && UnflushedCount > 0 && _timer is not { IsSet: true })
         {
-            var loop = replica.Shard.Loop;
-            _timer ??= new ActionTimer(FlushSoon);
-            loop.Timers.Set(_timer, loop.DueIn(Config.FlushMs));
+            SetTimer(replica.Shard.Loop.DueIn(Config.FlushMs));
+        }
+    }
+
+    /// <summary>
+    /// Moves the bytes that the shared journal caches to the log's files. Returns false if the disk is full or has failed.
+    /// </summary>
+    public bool TryWriteBack() => !Log.HasCachedBytes || replica.Shard.Journal!.TryWriteBack(Log);
+
+    /// <summary>Called when a sync of the shared journal has made the log durable below this offset.</summary>
+    public void OnJournalSynced(long endOffset)
+    {
+        _journalSyncs--;
+        if (replica.Failure is null)
+        {
+            Log.OnJournalSynced(endOffset);
+            replica.Touch();
         }
     }
 
     /// <summary>
     /// Whether a job is using the log's files. Such a job could recreate indexes and snapshots that a truncation removes.
     /// </summary>
-    public bool HasJobs => _isRunning || _deletes > 0;
+    public bool HasJobs => _isRunning || _deletes > 0 || _journalSyncs > 0;
 
     /// <summary>Called when a flush completes.</summary>
-    public void OnFlushEnded() => _isRunning = false;
+    public void OnFlushEnded()
+    {
+        _isRunning = false;
+        SetCounted(false);
+    }
 
     /// <summary>Counts a segment deletion job, if there is one, and returns it.</summary>
     public DeleteJob? OnDeleteStarted(DeleteJob? job)
@@ -70,6 +103,7 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// <summary>Cancels the flush timer when the log goes offline.</summary>
     public void Stop()
     {
+        SetCounted(false);
         if (_timer is not null)
         {
             replica.Shard.Loop.Timers.Cancel(_timer);
@@ -82,4 +116,26 @@ internal sealed class ReplicaFlushes(Replica replica)
         _isDue = true;
         replica.Touch();
     }
+
+    private void AwaitJournalSync()
+    {
+        if (_journalSyncs == 0 || _journalSyncEnd < Log.LogEndOffset)
+        {
+            _journalSyncs++;
+            _journalSyncEnd = Log.LogEndOffset;
+            replica.Shard.Journal!.AwaitSync(replica, _journalSyncEnd);
+        }
+    }
+
+    // The journal starts to share syncs when many flushes are awaited concurrently.
+    private void SetCounted(bool isCounted)
+    {
+        if (isCounted != _isCounted)
+        {
+            _isCounted = isCounted;
+            replica.Shard.Journal?.Shared.CountFlush(isCounted ? 1 : -1);
+        }
+    }
+
+    private void SetTimer(long dueUs) => replica.Shard.Loop.Timers.Set(_timer ??= new ActionTimer(FlushSoon), dueUs);
 }

@@ -29,6 +29,9 @@ public sealed class ShardSet
         }
     }
 
+    /// <summary>All shards, in order.</summary>
+    public IReadOnlyList<PartitionShard> All => _shards;
+
     public PartitionShard this[int index] => _shards[index];
 
     /// <summary>Sets the log maintenance of all shards. Call before the first replica is created.</summary>

@@ -67,8 +67,13 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
             : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
             : replica.Following.Append(response);
 
-        // Write now instead of at the end of the turn, because the response buffer is released once this task completes.
-        replica.PublishStaged();
+        // The response buffer is released once this task completes, so it must wait for the write.
+        replica.Shard.CompleteAtTurnEnd(this);
+    }
+
+    /// <summary>Reports the result. The shard calls this at the end of the turn, after writing.</summary>
+    internal void Complete()
+    {
         if (Error == ErrorCode.ReplicaNotAvailable && Records.Length > 0)
         {
             // Another run no longer has the records, so they must be fetched again.
@@ -76,7 +81,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         }
 
         Records = default;
-        if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < replica.Log.LogEndOffset)
+        if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < replica.Log.LogEndOffset)
         {
             // The next fetch offset confirms that all earlier records are on disk, so wait for the flush.
             Requested = FollowerPosition.From(replica);

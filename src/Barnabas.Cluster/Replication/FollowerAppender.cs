@@ -57,8 +57,8 @@ internal sealed class FollowerAppender(Replica replica)
 
     /// <summary>
     /// Truncates the records that the leader lacks. If this log does not have the leader's epoch, the next fetch may truncate further.
-    /// Returns the errors of <see cref="Validate"/>, REPLICA_NOT_AVAILABLE while a job uses the log's files, or KAFKA_STORAGE_ERROR.
-    /// Blocks; call on the shard.
+    /// Returns the errors of <see cref="Validate"/>, REPLICA_NOT_AVAILABLE while a job or the shared journal uses the log's files, or
+    /// KAFKA_STORAGE_ERROR. Blocks; call on the shard.
     /// </summary>
     public ErrorCode Truncate(in LeaderResponse response, EpochEntry diverging)
     {
@@ -113,7 +113,12 @@ internal sealed class FollowerAppender(Replica replica)
         replica.Shard.Loop.CheckOwned();
         replica.PublishStaged();
         var error = Validate(response);
-        error = error == ErrorCode.None && replica.Flushes.HasJobs ? ErrorCode.ReplicaNotAvailable : error;
+        if (error == ErrorCode.None && replica.Log.IsInJournal)
+        {
+            replica.Shard.Journal!.Shared.RequestDrain();
+        }
+
+        error = error == ErrorCode.None && (replica.Flushes.HasJobs || replica.Log.IsInJournal) ? ErrorCode.ReplicaNotAvailable : error;
         if (error != ErrorCode.None)
         {
             return error;

@@ -35,12 +35,19 @@ public sealed class LogCompaction
     public CompactionJob? Begin(CompactionPlan plan, CompactionOptions options)
     {
         var sources = plan.View.Segments.AsSpan(0, plan.View.FindSegmentIndex(plan.FirstUncleanableOffset));
-        if (_log.IsFailed || _writer.IndexOf(sources) < 0)
+
+        // The swap syncs the segments with the markers that the job has seen, so those must not be cached.
+        if (_log.IsFailed || _log.HasCachedBytes || _writer.IndexOf(sources) < 0)
         {
             return null;
         }
 
         sources = sources[.._backlog.CountFlushed(sources)];
+
+        // A replay of the shared journal would write a segment's entries into the file that has replaced it.
+        sources = Array.FindIndex(plan.View.Segments, 0, sources.Length, s => s.Lease.Journaled is not null) is >= 0 and var journaled
+            ? sources[..journaled]
+            : sources;
         if (plan.LimitTo(sources.Length) is not { } flushed)
         {
             return null;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Log.Directories;
 
@@ -91,5 +92,5 @@ internal static class DirectoryListing
     private static string StripFutureSuffix(string name) =>
         name.EndsWith(FutureSuffix, StringComparison.Ordinal) && name.LastIndexOf('.') is > 0 and var dot ? name[..dot] : name;
 
-    private static bool IsIgnored(string name) => name is "lost+found" or "remote-log-index-cache";
+    private static bool IsIgnored(string name) => name is "lost+found" or "remote-log-index-cache" or JournalFormat.DirectoryName;
 }

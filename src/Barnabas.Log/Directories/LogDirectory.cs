@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
+using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Log.Directories;
 
@@ -195,6 +196,19 @@ public sealed class LogDirectory : IDisposable
             CleanShutdownFile.Remove(_disk, Path);
         }
     }
+
+    /// <summary>Whether a crash has left a shared journal. Blocks.</summary>
+    public bool HasJournal => _disk.DirectoryExists(GetPath(JournalFormat.DirectoryName));
+
+    /// <summary>
+    /// Moves the records of the shared journal to their segments and deletes it, or returns null if there is none. Call it before any log
+    /// is opened. Records for a missing partition directory cause an <see cref="IOException"/>, unless <paramref name="discardsMissing"/>.
+    /// </summary>
+    public JournalReplayResult? ReplayJournal(bool discardsMissing = false) =>
+        HasJournal ? new JournalReplay(_disk, Path, Partitions, discardsMissing).Run() : null;
+
+    /// <summary>Creates an empty file of the shared journal durably.</summary>
+    public JournalFile CreateJournalFile(long number, ulong salt) => JournalFile.Create(_disk, Path, number, salt);
 
     /// <summary>
     /// Opens a log found at startup, and recovers it unless the shutdown was clean. The metadata log is always recovered from its recovery

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Log.Segments;
 
@@ -9,12 +10,23 @@ namespace Barnabas.Log.Segments;
 /// </summary>
 public sealed class SegmentLease(IDiskFile data) : IFileLease
 {
+    private JournaledFile? _journaled;
     private int _references = 1;
     private int _coldReadEnd;
     private long _coldReadUs;
 
     /// <summary>The open file. Valid only while a reference is held.</summary>
-    public IDiskFile Data => data;
+    public IDiskFile Data => Journaled ?? data;
+
+    /// <summary>
+    /// The file with its cached bytes while the shared journal has entries for it; otherwise null. The log's owner sets it.
+    /// </summary>
+    internal JournaledFile? Journaled { get => Volatile.Read(ref _journaled); set => Volatile.Write(ref _journaled, value); }
+
+    /// <summary>
+    /// Returns the source of the bytes below a position: the file itself if it has them all, so that sendfile can send them.
+    /// </summary>
+    internal IDiskFile GetData(int end) => Journaled is { } journaled && end > journaled.FileEnd ? journaled : data;
 
     /// <summary>Adds a reference. Returns false if the file is already closed.</summary>
     public bool TryRetain()
@@ -73,7 +85,7 @@ public readonly struct FileSlice(SegmentLease lease, int position, int length)
     public bool IsEmpty => length == 0;
 
     /// <summary>The open file. Not valid for an empty slice.</summary>
-    public IDiskFile Data => lease.Data;
+    public IDiskFile Data => lease.GetData(position + length);
 
     /// <summary>The lease that keeps the file open. Not valid for an empty slice.</summary>
     public SegmentLease Lease => lease;

@@ -36,6 +36,9 @@ internal sealed class SegmentWriter
 
     internal bool HasStaged => _staged.Count > 0;
 
+    /// <inheritdoc cref="PartitionLog.JournalableBytes"/>
+    internal int JournalableBytes => _staged.HasRoll || Active.SizeBytes == 0 ? 0 : _staged.SizeBytes;
+
     /// <summary>
     /// Stages a batch. <paramref name="producers"/> must be the state before this batch, because a roll takes a snapshot of it.
     /// </summary>
@@ -81,6 +84,26 @@ internal sealed class SegmentWriter
             _staged.Clear();
         }
     }
+
+    /// <summary>Copies the staged batches, which must not include a roll.</summary>
+    internal void CopyStaged(Span<byte> destination)
+    {
+        foreach (var piece in _staged.Pieces(0, _staged.Count))
+        {
+            piece.Span.CopyTo(destination);
+            destination = destination[piece.Length..];
+        }
+    }
+
+    /// <summary>Adds the staged batches to the active segment without writing them, because the shared journal has them.</summary>
+    internal void OnJournaled(LogConfig config)
+    {
+        AddToActive(0, _staged.Count, config);
+        _staged.Clear();
+    }
+
+    /// <inheritdoc cref="PartitionLog.WriteBack"/>
+    internal void WriteBack() => Active.Lease.Journaled?.WriteBack();
 
     /// <summary>Seals the active segment and starts a new one. Nothing may be staged.</summary>
     internal void Roll(long baseOffset, ProducerStates producers, LogConfig config, long nowMs)
@@ -145,14 +168,18 @@ internal sealed class SegmentWriter
 
     private int WriteGroup(int from, int end, LogConfig config)
     {
-        var bytes = 0;
         if (_staged.Batches[from].RollsBefore)
         {
             RollTo(_staged.Batches[from].Offsets.Base, _staged.RollSnapshots.Dequeue(), config);
         }
 
-        var active = Active;
-        active.Data.Write(_staged.Pieces(from, end), active.SizeBytes);
+        Active.Data.Write(_staged.Pieces(from, end), Active.SizeBytes);
+        return AddToActive(from, end, config);
+    }
+
+    private int AddToActive(int from, int end, LogConfig config)
+    {
+        var (active, bytes) = (Active, 0);
         foreach (var batch in _staged.Batches[from..end])
         {
             active.Append(batch.Offsets.Last, batch.Offsets.MaxTimestampMs, batch.SizeBytes, config.IndexIntervalBytes);
@@ -172,6 +199,8 @@ internal sealed class SegmentWriter
 
     private void RollTo(long baseOffset, byte[] producerSnapshot, LogConfig config)
     {
+        WriteBack();
+
         // The new segment is created first, so that the active segment is unchanged if the disk is full.
         FaultPoint.Here("roll.before-create");
         var next = Truncation.CreateSegment(_disk, _directory, baseOffset, _nowMs);

@@ -21,6 +21,11 @@ internal sealed unsafe class StagedBatches
 
     internal int Count { get; private set; }
 
+    internal int SizeBytes { get; private set; }
+
+    /// <summary>Whether a staged batch starts a new segment.</summary>
+    internal bool HasRoll { get; private set; }
+
     internal ReadOnlySpan<StagedBatch> Batches => _batches.AsSpan(0, Count);
 
     /// <summary>The producer snapshot for each staged roll, in order.</summary>
@@ -44,6 +49,8 @@ internal sealed unsafe class StagedBatches
             _pieces[_pieceCount++] = bytes;
         }
 
+        SizeBytes += bytes.Length;
+        HasRoll |= rollsBefore;
         Grow(ref _batches, Count);
         _batches[Count++] = new StagedBatch(offsets, bytes.Length, _pieceCount - 1, rollsBefore);
     }
@@ -65,8 +72,7 @@ internal sealed unsafe class StagedBatches
 
     internal void Clear()
     {
-        Count = 0;
-        _pieceCount = 0;
+        (Count, SizeBytes, HasRoll, _pieceCount) = (0, 0, false, 0);
         RollSnapshots.Clear();
         Aborted.Clear();
     }

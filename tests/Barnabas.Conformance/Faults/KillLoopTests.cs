@@ -15,17 +15,19 @@ public sealed class KillLoopTests
     private const int MaxExtraRounds = 60;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
-    [BrokerFact(Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics, Api.DeleteRecords, Api.OffsetCommit,
+    [BrokerTheory(Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics, Api.DeleteRecords, Api.OffsetCommit,
         Api.WriteTxnMarkers])]
+    [InlineData("off"), InlineData("on")]
     [Trait("Category", "Slow")]
-    public void Random_kills_neither_lose_nor_duplicate_acknowledged_records()
+    public void Random_kills_neither_lose_nor_duplicate_acknowledged_records(string journal)
     {
         var rounds = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "10", CultureInfo.InvariantCulture);
         SeededTestFolder.Run("kill", (folder, seed) =>
         {
             var random = new Randomness(seed);
             var load = new MixedLoad(random.Split());
-            using var broker = BrokerProcess.Start(MixedLoad.BrokerSettings, folder);
+            using var broker = BrokerProcess.Start(
+                new Dictionary<string, string>(MixedLoad.BrokerSettings) { ["barnabas.log.journal"] = journal }, folder);
             load.CreateTopics(broker.Port);
 
             // On a slow host, the rounds may write too few records for compaction and retention to show. More rounds follow then.

@@ -15,25 +15,26 @@ public sealed class PowerCutTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [PowerCutTheory]
-    [InlineData("log.flush.interval.messages", "1")]
-    [InlineData("barnabas.flush.on.ack", "true")]
+    [InlineData("log.flush.interval.messages", "1", "off")]
+    [InlineData("barnabas.flush.on.ack", "true", "off")]
+    [InlineData("barnabas.flush.on.ack", "true", "on")]
     [Trait("Category", "Slow")]
-    public void Flush_before_acknowledgement_loses_no_acknowledged_record(string key, string value) =>
-        Run(new Dictionary<string, string>(MixedLoad.BrokerSettings) { [key] = value }, 100, _ => true, (load, disk, broker) =>
+    public void Flush_before_acknowledgement_loses_no_acknowledged_record(string key, string value, string journal) =>
+        Run(new Dictionary<string, string>(GetSettings(journal)) { [key] = value }, 100, _ => true, (load, disk, broker) =>
         {
             CutPower(load, disk, broker);
             broker.Start();
             load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
         });
 
-    [PowerCutFact]
+    [PowerCutTheory, InlineData("off"), InlineData("on")]
     [Trait("Category", "Slow")]
-    public void By_default_only_records_above_the_recovery_point_are_lost()
+    public void By_default_only_records_above_the_recovery_point_are_lost(string journal)
     {
         using var writeback = new Writeback(centiseconds: 360_000);
         var lost = 0;
         var recoveryPoint = 0L;
-        Run(MixedLoad.BrokerSettings, 3000,
+        Run(GetSettings(journal), 3000,
             broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint, (load, disk, broker) =>
         {
             CutPower(load, disk, broker);
@@ -46,6 +47,9 @@ public sealed class PowerCutTests
         Assert.True(recoveryPoint > 0, "no recovery point was ever written");
         Assert.True(lost > 0, "no unflushed record was lost, so the simulated power loss had no effect");
     }
+
+    private static Dictionary<string, string> GetSettings(string journal) =>
+        new(MixedLoad.BrokerSettings) { ["barnabas.log.journal"] = journal };
 
     private static long GetMaxRecoveryPoint(DurabilityGuarantee promise) => promise.RecoveryPoints!.Values.DefaultIfEmpty().Max();
 

@@ -94,10 +94,13 @@ internal sealed class BrokerProcess : IDisposable
     /// the stored voter set includes the port; 0 selects a free port.
     /// </summary>
     public static BrokerProcess Start(BrokerKind kind, IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null,
-        int controllerPort = 0, string[]? kafkaFormatArguments = null)
+        int controllerPort = 0, string[]? kafkaFormatArguments = null, string? program = null)
     {
         var port = controllerPort == 0 ? Ports.Take() : controllerPort;
-        var broker = new BrokerProcess(kind, dataFolder, port, changes) { KafkaFormatArguments = kafkaFormatArguments ?? [] };
+        var broker = new BrokerProcess(kind, dataFolder, port, changes)
+        {
+            KafkaFormatArguments = kafkaFormatArguments ?? [], Program = program ?? Checkout.Program,
+        };
         try
         {
             broker.Start();

@@ -126,13 +126,6 @@ internal sealed partial class LoopFileSystem : IDisposable
     private static partial int IoControl(SafeFileHandle file, nuint request, ref uint argument);
 }
 
-/// <summary>A fact that simulates power failures. Skipped, with the reason, if that is not possible.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-internal sealed class PowerCutFactAttribute : FactAttribute
-{
-    public PowerCutFactAttribute() => Skip = PowerCuts.SkipReason;
-}
-
 /// <summary>The settings of the power failure tests. Stateless.</summary>
 internal static class PowerCuts
 {

@@ -87,7 +87,7 @@ internal sealed class ReplicaChecker
         }
 
         CheckLastStableOffset(view);
-        History.MarkDurable(Replica.Log.RecoveryPoint);
+        History.MarkDurable(Replica.Log.DurableEndOffset);
     }
 
     // A new segment that is not the last one has replaced older segments.

@@ -11,6 +11,7 @@ using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Replicas;
+using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
@@ -72,7 +73,7 @@ internal sealed class WholeClusterWorld
         ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000,
         WholeClusterBug bug = WholeClusterBug.None, IReadOnlyDictionary<string, string>? settings = null)
     {
-        Settings = settings ?? new Dictionary<string, string>();
+        Settings = new Dictionary<string, string>([.. SimJournal.GetSettings(SimJournal.IsOn(seed)), .. settings?.ToArray() ?? []]);
         (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
         Events = new SimEvents(Clock);

@@ -65,6 +65,12 @@ internal static class LeaderChanges
     private static void RegainLeadership(SimWorld world, Replica replica)
     {
         replica.PublishStaged(); // Publishes what was appended earlier in this turn.
+        if (replica.Log.IsInJournal)
+        {
+            replica.Shard.Journal!.Shared.AfterDrain(() => Apply(world, replica, LeaderOnly));
+            return;
+        }
+
         var state = replica.State;
         var history = world.GetHistory(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
         var end = history.CommittedEnd;

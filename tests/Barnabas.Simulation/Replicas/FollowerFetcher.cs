@@ -83,7 +83,7 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
 
         replica.PublishStaged();
         var view = replica.View;
-        if (replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < view.LogEndOffset
+        if (replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < view.LogEndOffset
             && world.Bug != ReplicationBug.FollowerNotFlushed)
         {
             // A fetch acknowledges everything below its offset, so the log must be flushed first.

@@ -4,9 +4,11 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Replicas;
 
@@ -93,6 +95,19 @@ internal sealed class ReplicaNode
         _maintenance =
             new LogMaintenance(new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock), _table.Snapshot, times, disk);
         _shard.Maintenance = _maintenance;
+        directory.ReplayJournal();
+        if (_world.UsesJournal)
+        {
+            var settings = new JournalSettings
+            {
+                GetMode = () => JournalMode.On, CacheBytes = SimJournal.CacheBytes, CheckpointMs = SimJournal.CheckpointMs,
+            };
+            Loop CreateLoop() => new($"journal {Id}", Loops.CreateHost(20_000), _world.Clock);
+            _ = new SharedJournal(
+                new JournalDependencies(settings, directory, health, CreateLoop(), CreateLoop(), new Randomness((ulong)Incarnation)),
+                [_shard]);
+        }
+
         _checkpointed = directory.HighWatermarks.FindLoaded(Partition) ?? 0;
         _log = (directory.Partitions.Count > 0
             ? directory.OpenLog(directory.Partitions[0], Config, _world.Clock.WallMs)

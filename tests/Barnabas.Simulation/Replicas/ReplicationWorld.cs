@@ -3,6 +3,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Replicas;
 
@@ -25,6 +26,7 @@ internal sealed class ReplicationWorld
     {
         var random = new Randomness(seed ^ 0x5EED_C1C5_7E12_0003UL);
         Bug = bug;
+        UsesJournal = SimJournal.IsOn(seed);
         _schedule = random.Split();
         _network = random.Split();
         Events = new SimEvents(Clock);
@@ -52,6 +54,9 @@ internal sealed class ReplicationWorld
     }
 
     public ReplicationBug Bug { get; }
+
+    /// <summary>Whether the nodes write through the shared journal.</summary>
+    public bool UsesJournal { get; }
 
     public Trace Trace { get; } = new();
 

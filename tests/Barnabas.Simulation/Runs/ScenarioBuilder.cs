@@ -17,8 +17,9 @@ internal static class ScenarioBuilder
     public static string GetTransactionalId(int client) => $"id{(client < 4 ? client / 2 : client)}";
 
     /// <summary>Creates the node's configuration.</summary>
-    public static BrokerConfig CreateConfig(Scenario scenario) => BrokerConfig.FromSettings(
+    public static BrokerConfig CreateConfig(Scenario scenario, bool usesJournal) => BrokerConfig.FromSettings(
     [
+        .. SimJournal.GetSettings(usesJournal),
         KeyValuePair.Create("log.dirs", SimEnvironment.DataPath),
         KeyValuePair.Create("log.retention.check.interval.ms", "700"),
         KeyValuePair.Create("log.initial.task.delay.ms", "500"),

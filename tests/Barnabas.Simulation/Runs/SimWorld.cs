@@ -51,7 +51,7 @@ internal sealed class SimWorld
             Wire = Wire,
             Loops = Loops,
             Randomness = _process,
-            Config = ScenarioBuilder.CreateConfig(scenario),
+            Config = ScenarioBuilder.CreateConfig(scenario, SimJournal.IsOn(seed)),
             LeadsLate = scenario.LeadsLate > 0,
             MarksCleanTooEarly = bug == PlantedBug.CleanFlagEarly,
         };
@@ -308,7 +308,8 @@ internal sealed class SimWorld
         Invariant.NodeHealthy.Require(node.HandlerErrors.Count == 0, $"a handler failed: {node.HandlerErrors.FirstOrDefault()}");
         // A restart may rename a partly created or deleted directory as stray. A healthy node logs no other warning.
         Invariant.NodeHealthy.Require(
-            node.Failure is not null || node.Reports.All(report => report.Contains("-stray; ", StringComparison.Ordinal)),
+            node.Failure is not null || node.Reports.All(
+                report => report.Contains("-stray; ", StringComparison.Ordinal) || SimJournal.IsReplayWarning(report)),
             $"{node.Reports.LastOrDefault()}");
         Disk.IsInspected = true;
         if (Scenario.TestsCoordinators)
@@ -335,18 +336,17 @@ internal sealed class SimWorld
 
     private void CompareCoordinators()
     {
+        Disk.IsInspected = true;
         if (Scenario.TestsCoordinators)
         {
             Shadows.CompareFromStart();
-            return;
+        }
+        else
+        {
+            Node?.Replicas.ForEach(replica => CoordinatorReplayChecker.Compare(replica, Loops.CreateHost(0), Clock));
         }
 
-        foreach (var replica in Node?.Replicas ?? [])
-        {
-            Disk.IsInspected = true;
-            CoordinatorReplayChecker.Compare(replica, Loops.CreateHost(0), Clock);
-            Disk.IsInspected = false;
-        }
+        Disk.IsInspected = false;
     }
 
     private void Start()

@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Simulation.Seams;
 
@@ -62,7 +63,7 @@ internal sealed class SimInode : SimEntry
     /// <summary>
     /// Applies a power loss. Keeps the changes before number <paramref name="firstLost"/>, and possibly a part of that change.
     /// </summary>
-    public void LosePower(long firstLost, Randomness random)
+    public void LosePower(long firstLost, Randomness random, bool mayPad)
     {
         var bytes = _durable.AsSpan().ToArray();
         var length = bytes.Length;
@@ -74,7 +75,7 @@ internal sealed class SimInode : SimEntry
             }
             else if (change.Number == firstLost && change.Bytes is { Length: > 0 })
             {
-                Tear(ref bytes, ref length, change, random);
+                Tear(ref bytes, ref length, change, random, mayPad);
             }
         }
 
@@ -85,10 +86,10 @@ internal sealed class SimInode : SimEntry
     }
 
     // The last write may be partial, and the file may have grown to its full length with zeros in place of the remainder.
-    private static void Tear(ref byte[] bytes, ref int length, Change change, Randomness random)
+    private static void Tear(ref byte[] bytes, ref int length, Change change, Randomness random, bool mayPad)
     {
         Apply(ref bytes, ref length, change, random.Next(change.Bytes!.Length));
-        if (random.Chance(0.3))
+        if (random.Chance(0.3) && mayPad)
         {
             Apply(ref bytes, ref length, new Change(0, Math.Max(length, change.Position + change.Bytes.Length), null), 0);
         }
@@ -169,7 +170,7 @@ internal sealed class SimFolder : SimEntry
     /// Applies a power loss. Keeps a prefix of the directory's changes, and a prefix of the writes across all of its files. Losing an
     /// earlier write while keeping a later one would be indistinguishable from corruption.
     /// </summary>
-    public void LosePower(Randomness random)
+    public void LosePower(Randomness random, bool mayPad = true)
     {
         var kept = random.Next(_unsynced.Count + 1);
         foreach (var change in _unsynced.Take(kept))
@@ -184,10 +185,13 @@ internal sealed class SimFolder : SimEntry
         files.ForEach(file => file.AddUnsynced(numbers));
         numbers.Sort();
         var at = random.Next(numbers.Count + 1);
-        files.ForEach(file => file.LosePower(at < numbers.Count ? numbers[at] : long.MaxValue, random));
+        files.ForEach(file => file.LosePower(at < numbers.Count ? numbers[at] : long.MaxValue, random, mayPad));
+
+        // For the same reason, a segment is not padded with zeros if the shared journal can append later writes to it.
+        var journal = Find(JournalFormat.DirectoryName);
         foreach (var folder in _entries.Values.OfType<SimFolder>())
         {
-            folder.LosePower(random);
+            folder.LosePower(random, mayPad: journal is null || folder == journal);
         }
     }
 

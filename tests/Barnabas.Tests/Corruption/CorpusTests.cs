@@ -39,7 +39,16 @@ public sealed class CorpusTests
         using var folder = new TempFolder();
         var name = Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS");
         var history = new BrokerHistory(new HistoryOptions(1, DateTimeOffset.UtcNow.AddMinutes(-30).ToUnixTimeMilliseconds(), false));
-        var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data"), Config = HistorySettings.BrokerSettings };
+        var options = new EmbeddedBrokerOptions
+        {
+            DataDirectory = folder.At("data"),
+            Config = new Dictionary<string, string>(HistorySettings.BrokerSettings)
+            {
+                // The killed directory then has records that are only in the shared journal.
+                ["barnabas.log.journal"] = "on",
+                ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
+            },
+        };
 
         // The broker runs twice, so that there are multiple leader epochs and the killed directory has an earlier clean shutdown.
         await using (var first = await EmbeddedBroker.StartAsync(options))

@@ -9,7 +9,8 @@ namespace Barnabas.App.Commands.LogFiles;
 /// <summary><c>barnabas log</c>: reads a broker's files without a running broker. Stateless.</summary>
 internal static class LogCommands
 {
-    public static Command CreateCommand() => new("log", "Inspect a broker's files offline") { Dump(), Verify() };
+    public static Command CreateCommand() =>
+        new("log", "Inspect a broker's files offline, or replay its journal") { Dump(), Verify(), ReplayCommand.Create() };
 
     private static Argument<string[]> CreatePathsArgument() => new("path")
     {

@@ -16,6 +16,12 @@ internal static class BarnabasKeys
             The number of segment files that stay open; others are opened on demand. Defaults to half of the file descriptor limit.
         barnabas.log.recovery.background | string | auto | read-only | [auto, on, off]
             Whether partitions are served as they recover after a crash; auto does so above 1,000 logs or 1 GiB of unflushed segments.
+        barnabas.log.journal | string | auto | cluster-wide | [auto, on, off]
+            Whether small or flushed writes of many partitions share one file per log directory; 'auto' uses it while that is faster.
+        barnabas.log.journal.cache.bytes | int | 67108864 | read-only | [65536,...,1073741824]
+            The memory per log directory for records that are in the shared journal and not yet in their segments.
+        barnabas.log.journal.checkpoint.ms | int | 10000 | read-only | [10,...]
+            The interval at which the shared journal's records are moved to their segments.
         barnabas.schedule.memory.bytes | long | 134217728 | cluster-wide | [1,...]
             The memory for the indexes of all schedule partitions on a broker. Records that do not fit are read from the log later.
         barnabas.replica.catchup.max.partitions | int | 4 | read-only | [1,...]

@@ -10,6 +10,7 @@ using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.WriteAhead;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
@@ -40,6 +41,9 @@ internal sealed record BrokerMetricsDependencies(
 {
     /// <summary>Returns the number of logs that wait for their recovery.</summary>
     public required Func<int> CountRecovering { get; init; }
+
+    /// <summary>The shared journal of each log directory.</summary>
+    public required IReadOnlyList<SharedJournal> Journals { get; init; }
 }
 
 /// <summary>
@@ -115,12 +119,20 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         [
             text => TrafficFamilies.Write(text, topics, all),
             text => WriteReplicas(text, broker, partitions, led),
+            text => WriteJournals(text, broker.Journals),
             .. PartitionFamilies.ReplicaMetrics.Select(
                 family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
             .. PartitionFamilies.LeaderMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
             text => ScheduleFamilies.Write(text, led),
             .. GroupFamilies.GetWriters(groups),
         ];
+    }
+
+    private static void WriteJournals(PrometheusText text, IReadOnlyList<SharedJournal> journals)
+    {
+        Gauge(text, "barnabas_log_journal_bytes", journals.Sum(j => j.SizeBytes),
+            "Size of the current shared journal files; 0 if none is in use");
+        Counter(text, "barnabas_log_journal_syncs_total", journals.Sum(j => j.SyncCount), "Number of journal syncs that completed flushes");
     }
 
     private void WriteFileCache(PrometheusText text)

@@ -157,7 +157,7 @@ public sealed class LocalMoves
         {
             // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
             var (old, round) = (move.Source, _replicas.BeginRound());
-            old.Shard.Maintenance.AfterLogRemoved(old.Log, () => _replicas.Post(() =>
+            old.Shard.AfterLogRemoved(old.Log, () => _replicas.Post(() =>
             {
                 _disposal.Delete(old, old.State.Config.FileDeleteDelayMs);
                 RemoveMove(old.Partition);

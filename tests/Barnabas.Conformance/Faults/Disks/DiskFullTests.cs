@@ -18,9 +18,10 @@ public sealed class DiskFullTests
     /// fail.
     /// </summary>
     [BrokerTheory(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
-    [InlineData("tmpfs"), InlineData("ext4")]
+    [InlineData("tmpfs", "off"), InlineData("ext4", "off"), InlineData("tmpfs", "on")]
+    [ConfigKey("barnabas.log.journal.cache.bytes")]
     [Trait("Category", "Slow")]
-    public void Repeatedly_full_disk_loses_no_acknowledged_record(string type)
+    public void Repeatedly_full_disk_loses_no_acknowledged_record(string type, string journal)
     {
         using var disk = new SmallFileSystem(type, megabytes: 64);
         using var folder = new TemporaryFolder();
@@ -30,12 +31,19 @@ public sealed class DiskFullTests
             ["cordoned.log.dirs"] = folder.At("metadata"),
             ["barnabas.disk.reserve.bytes"] = $"{ReserveBytes}",
             ["log.segment.bytes"] = "1048576",
+            ["barnabas.log.journal"] = journal,
+            ["barnabas.log.journal.cache.bytes"] = $"{4 << 20}", // The default exceeds the disk, so the journal would not be used.
         });
         PartitionProbe.CreateTopic(broker, Topic, 1);
         using var partition = new PartitionProbe(broker, Topic, 0);
         for (var cycle = 0; cycle < Cycles; cycle++)
         {
             ProduceSome(partition);
+            if (cycle == 0 && journal == "on")
+            {
+                Polling.Until(() => Directory.Exists(Path.Join(disk.At("logs"), "barnabas-journal")));
+            }
+
             var freeBytes = cycle % 2 == 0 ? ReserveBytes - 100_000 : 0;
             disk.Fill(freeBytes);
 

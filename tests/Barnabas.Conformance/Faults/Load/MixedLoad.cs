@@ -51,6 +51,7 @@ internal sealed class MixedLoad
         ["log.flush.offset.checkpoint.interval.ms"] = "300",
         ["log.flush.start.offset.checkpoint.interval.ms"] = "100",
         ["replica.high.watermark.checkpoint.interval.ms"] = "300",
+        ["barnabas.log.journal.checkpoint.ms"] = "300",
         ["log.cleaner.backoff.ms"] = "20",
         ["log.cleaner.min.cleanable.ratio"] = "0.01",
         ["offsets.topic.segment.bytes"] = "50000",

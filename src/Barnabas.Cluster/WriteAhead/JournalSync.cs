@@ -1,0 +1,38 @@
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Partitions;
+
+namespace Barnabas.Cluster.WriteAhead;
+
+/// <summary>
+/// The replicas of one shard's turn that wait for the journal's next sync. Owned by the shard until it is posted, then by the journal's
+/// loop until that sync has ended, and then by the shard again.
+/// </summary>
+internal sealed class JournalSync(SharedJournal journal, Loop shard) : LoopTask
+{
+    private bool _isSynced;
+
+    /// <summary>Each replica, with the offset below which its log is durable after the sync.</summary>
+    public List<(Replica Replica, long EndOffset)> Waiters { get; } = [];
+
+    /// <summary>Returns the task to its shard. Call on the journal's loop.</summary>
+    public void Complete()
+    {
+        _isSynced = true;
+        shard.Post(this);
+    }
+
+    /// <inheritdoc/>
+    public override void Run()
+    {
+        if (!_isSynced)
+        {
+            journal.AddToNextSync(this);
+            return;
+        }
+
+        foreach (var (replica, endOffset) in Waiters)
+        {
+            replica.Flushes.OnJournalSynced(endOffset);
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Operator;
+
+/// <summary>
+/// A program that cannot replay the shared journal must refuse a directory that has one. After <c>barnabas log replay</c> or a clean
+/// shutdown, it must serve every record.
+/// </summary>
+[Trait("Category", "Slow")]
+public sealed class JournalExchangeTests
+{
+    [BrokerFact(Need.Program, Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    public void Kafka_refuses_a_journal_and_serves_the_replayed_directory() =>
+        Exchange((folder, port) => BrokerProcess.Start(BrokerKind.Kafka, HistorySettings.BrokerSettings, folder, port));
+
+    [BrokerFact(Need.Program, Need.ReleaseHistory, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    public void Last_release_refuses_a_journal_and_serves_the_replayed_directory() => Exchange(
+        (folder, port) =>
+            BrokerProcess.Start(BrokerKind.Barnabas, HistorySettings.BrokerSettings, folder, port, program: ReleasedProgram.Path));
+
+    [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [ConfigKey("barnabas.log.journal"), ConfigKey("barnabas.log.journal.checkpoint.ms")]
+    public void Clean_shutdown_removes_the_journal()
+    {
+        using var broker = StartWithJournal(out var picture);
+        var inUse = Command.Run(Checkout.Program, ["log", "replay", broker.DataFolder]);
+        Assert.Equal(1, inUse.ExitCode);
+        Assert.Contains("in use by another broker", inUse.Errors);
+        Assert.Equal(0, broker.Terminate());
+        Assert.False(HasJournal(broker));
+        Assert.Contains("no shared journal", Command.Run(Checkout.Program, ["log", "replay", broker.DataFolder]).Succeeded().Text);
+        broker.Start();
+        Assert.Equal("", DumpComparison.AfterRestart(picture, BrokerDump.Capture(broker.Port)));
+    }
+
+    private static void Exchange(Func<string, int, BrokerProcess> startOther)
+    {
+        using var broker = StartWithJournal(out var picture);
+        broker.Kill();
+        Assert.Contains("barnabas-journal",
+            Assert.Throws<InvalidOperationException>(() => startOther(broker.DataFolder, broker.ControllerPort)).Message);
+        Assert.Contains("barnabas log replay", Command.Run(Checkout.Program, ["log", "verify", broker.DataFolder]).Text);
+        Assert.Matches("replayed [1-9]", Command.Run(Checkout.Program, ["log", "replay", broker.DataFolder]).Succeeded().Text);
+        Assert.False(HasJournal(broker));
+        using var other = startOther(broker.DataFolder, broker.ControllerPort);
+        Assert.Equal("", DumpComparison.AfterRestart(picture, BrokerDump.Capture(other.Port)));
+    }
+
+    private static BrokerProcess StartWithJournal(out List<string> picture)
+    {
+        var broker = BrokerProcess.Start(BrokerKind.Barnabas, new Dictionary<string, string>(HistorySettings.BrokerSettings)
+        {
+            ["barnabas.log.journal"] = "on",
+            ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
+        });
+        try
+        {
+            var start = DateTimeOffset.UtcNow.AddMinutes(-30).ToUnixTimeMilliseconds();
+            var history = new BrokerHistory(new HistoryOptions(3, start, HasTransactions: true));
+            history.Run(60, broker.Port);
+            history.WaitForLogStartCheckpoint(broker.DataFolder);
+            picture = BrokerDump.Capture(broker.Port);
+            Assert.True(HasJournal(broker));
+            return broker;
+        }
+        catch
+        {
+            broker.Dispose();
+            throw;
+        }
+    }
+
+    private static bool HasJournal(BrokerProcess broker) => Directory.Exists(Path.Join(broker.DataFolder, "barnabas-journal"));
+}
