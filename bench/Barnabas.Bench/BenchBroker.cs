@@ -2,68 +2,90 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 
 namespace Barnabas.Bench;
 
-/// <summary>The broker implementation that a benchmark runs.</summary>
-internal enum BenchKind
-{
-    Barnabas,
-    Kafka,
-}
-
 /// <summary>
-/// A combined broker and controller in a child process, on loopback ports. Runs the built Barnabas, or Apache Kafka from a folder next to
-/// the repository, with the same properties. Owned by the benchmark.
+/// A combined broker and controller in a child process, on free loopback ports. Barnabas and Apache Kafka get the same properties. Owned by
+/// the benchmark; any thread may call <see cref="Kill"/>.
 /// </summary>
-internal sealed class BenchBroker : IDisposable
+internal sealed partial class BenchBroker : IDisposable
 {
-    private const double TicksPerSecond = 100; // The unit of CPU time in /proc on Linux.
+    private const int MaxOutputLines = 12, StartSeconds = 120, StopSeconds = 300, Terminate = 15;
 
-    private readonly Process _process;
+    private readonly BrokerProgram _program;
+    private readonly string _properties;
+    private readonly Queue<string> _output = new();
+    private readonly Lock _gate = new();
+    private Process? _process;
+    private bool _isKilled;
 
-    /// <summary>Starts Barnabas with space-separated KEY=VALUE settings, and waits until it responds.</summary>
+    /// <summary>Starts the built Barnabas with space-separated KEY=VALUE settings, and waits until it responds.</summary>
     public BenchBroker(string data, string settings)
-        : this(BenchKind.Barnabas, data, settings)
-    {
-    }
+        : this(BrokerProgram.Barnabas(), data, settings) => Start();
 
-    /// <summary>Starts a broker of the given kind, and waits until it responds.</summary>
-    public BenchBroker(BenchKind kind, string data, string settings)
+    /// <summary>Writes the broker's properties next to its data directory. <see cref="Start"/> starts it.</summary>
+    public BenchBroker(BrokerProgram program, string data, string settings)
     {
-        (Port, var controllerPort) = (FindFreePort(), FindFreePort());
-        var properties = $"{data}.properties";
+        (_program, _properties, Data) = (program, $"{data}.properties", data);
+        (Port, var controllerPort) = FindFreePorts();
         var changes = settings.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        File.WriteAllLines(properties, [.. Defaults(data, Port, controllerPort), .. changes]);
-        if (kind == BenchKind.Kafka && !Directory.Exists(data))
-        {
-            var clusterId = $"C{Convert.ToBase64String(Guid.NewGuid().ToByteArray()).Replace('+', 'a').Replace('/', 'b')[..20]}A";
-            using var format = Start(KafkaLauncher, "storage", "format", "--standalone", "-t", clusterId, "-c", properties);
-            format.WaitForExit();
-        }
-
-        _process = kind == BenchKind.Kafka
-            ? Start(KafkaLauncher, "server", properties)
-            : Start(Path.Combine(FindRepositoryRoot(), "artifacts/barnabas/barnabas"), "start", properties);
-        WaitUntilReady(data);
+        File.WriteAllLines(_properties, [.. Defaults(data, Port, controllerPort), .. changes]);
     }
 
     /// <summary>The loopback port of the client listener.</summary>
     public int Port { get; }
 
-    /// <summary>Whether Kafka is available for comparison.</summary>
-    public static bool HasKafka => File.Exists(KafkaLauncher);
+    /// <summary>The log directory.</summary>
+    public string Data { get; }
 
-    private static string KafkaLauncher => Path.Combine(FindRepositoryRoot(), "../shared/peers/kafka/bin/kafka");
+    /// <summary>Whether the process has been started and has not exited.</summary>
+    public bool IsRunning => _process is { HasExited: false };
+
+    /// <summary>The last lines that the broker has printed.</summary>
+    public string RecentOutput
+    {
+        get
+        {
+            lock (_output)
+            {
+                return string.Join('\n', _output);
+            }
+        }
+    }
+
+    /// <summary>Starts or restarts the broker. Returns the time until its first response, excluding Kafka's format step.</summary>
+    /// <exception cref="InvalidOperationException">The broker did not start.</exception>
+    public TimeSpan Start()
+    {
+        if (_program.Format is { } format && !Directory.Exists(Data))
+        {
+            Launch([.. format, _properties]).WaitForExit();
+        }
+
+        var watch = Stopwatch.StartNew();
+        var process = Launch([.. _program.Server, _properties]);
+        while (!Responds())
+        {
+            if (process.HasExited || watch.Elapsed.TotalSeconds > StartSeconds)
+            {
+                Kill();
+                throw new InvalidOperationException($"the broker did not start on port {Port}");
+            }
+
+            // Frequent polling would take CPU time from a slow start.
+            Thread.Sleep(1 + (int)(watch.ElapsedMilliseconds / 200));
+        }
+
+        return watch.Elapsed;
+    }
 
     /// <summary>Returns the user and system CPU time that the broker has used, in seconds.</summary>
-    public double CpuSeconds()
-    {
-        var stat = File.ReadAllText($"/proc/{_process.Id}/stat");
-        var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-        long At(int field) => long.Parse(fields[field - 3], CultureInfo.InvariantCulture);
-        return (At(14) + At(15)) / TicksPerSecond;
-    }
+    public double CpuSeconds() =>
+        GetCpuClock(_process!.Id, out var clock) == 0 && GetTime(clock, out var time) == 0
+            ? time.Seconds + (time.Nanoseconds / 1e9)
+            : throw new InvalidOperationException("the broker has exited");
 
     /// <summary>Returns the broker's resident memory in MiB.</summary>
     public long ResidentMiB() => ReadStatusMiB("VmRSS:");
@@ -72,21 +94,34 @@ internal sealed class BenchBroker : IDisposable
     public long PeakResidentMiB() => ReadStatusMiB("VmHWM:");
 
     /// <summary>Shuts the broker down cleanly.</summary>
+    /// <exception cref="InvalidOperationException">The broker did not exit in time.</exception>
     public void Stop()
     {
-        using var kill = Process.Start("kill", ["-TERM", $"{_process.Id}"]);
-        _process.WaitForExit();
+        if (IsRunning && Signal(_process!.Id, Terminate) == 0 && !_process.WaitForExit(TimeSpan.FromSeconds(StopSeconds)))
+        {
+            throw new InvalidOperationException($"the broker did not stop within {StopSeconds} s");
+        }
+    }
+
+    /// <summary>Ends the process immediately, and prevents further starts.</summary>
+    public void Kill()
+    {
+        lock (_gate)
+        {
+            _isKilled = true;
+            _process?.Kill(entireProcessTree: true);
+            _process?.WaitForExit();
+        }
     }
 
     public void Dispose()
     {
-        if (!_process.HasExited)
+        lock (_gate)
         {
-            _process.Kill();
-            _process.WaitForExit();
+            Kill();
+            _process?.Dispose();
+            _process = null;
         }
-
-        _process.Dispose();
     }
 
     private static string[] Defaults(string data, int port, int controllerPort) =>
@@ -100,62 +135,88 @@ internal sealed class BenchBroker : IDisposable
         "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0",
     ];
 
-    private static Process Start(string program, params string[] arguments)
+    private Process Launch(string[] command)
     {
-        var start = new ProcessStartInfo(program, arguments)
+        var start = new ProcessStartInfo(command[0], command[1..])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = Path.GetTempPath(),
+            RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = Path.GetDirectoryName(Data),
         };
-        var process = new Process { StartInfo = start };
-        process.Start();
-        process.BeginOutputReadLine(); // Drain the pipes so that they do not fill up.
-        process.BeginErrorReadLine();
-        return process;
+
+        // Barnabas would read its settings from these variables.
+        foreach (var name in start.Environment.Keys.Where(name => name.StartsWith("KAFKA_", StringComparison.Ordinal)).ToList())
+        {
+            start.Environment.Remove(name);
+        }
+
+        lock (_gate)
+        {
+            if (_isKilled)
+            {
+                throw new InvalidOperationException("the broker was killed");
+            }
+
+            var process = Process.Start(start)!;
+            process.OutputDataReceived += OnOutput;
+            process.ErrorDataReceived += OnOutput;
+            process.BeginOutputReadLine();
+            process.BeginErrorReadLine();
+            _process?.Dispose();
+            return _process = process;
+        }
     }
 
-    private long ReadStatusMiB(string field) => long.Parse(
-        File.ReadLines($"/proc/{_process.Id}/status").First(line => line.StartsWith(field, StringComparison.Ordinal))
-            .Split(' ', StringSplitOptions.RemoveEmptyEntries)[1],
-        CultureInfo.InvariantCulture) / 1024;
-
-    private void WaitUntilReady(string data)
+    private void OnOutput(object sender, DataReceivedEventArgs line)
     {
-        for (var attempts = 0; ; attempts++)
+        lock (_output)
         {
-            try
+            if (line.Data is { Length: > 0 } text && !text.StartsWith("\tat ", StringComparison.Ordinal))
             {
-                using var client = new LoadClient(Port);
-                client.ApiVersions();
-                return;
+                _output.Enqueue(text);
             }
-            catch (Exception e) when (e is SocketException or EndOfStreamException)
-            {
-                if (_process.HasExited || attempts == 1200)
-                {
-                    throw new InvalidOperationException($"the broker did not start on the data directory {data}", e);
-                }
 
-                Thread.Sleep(50);
+            if (_output.Count > MaxOutputLines)
+            {
+                _output.Dequeue();
             }
         }
     }
 
-    private static int FindFreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
+    private long ReadStatusMiB(string field) => (long)Math.Round(long.Parse(
+        File.ReadLines($"/proc/{_process!.Id}/status").First(line => line.StartsWith(field, StringComparison.Ordinal))
+            .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
+        CultureInfo.InvariantCulture) / 1024.0);
 
-    private static string FindRepositoryRoot()
+    private bool Responds()
     {
-        var folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "Barnabas.slnx")))
+        try
         {
-            folder = Path.GetDirectoryName(folder)
-                ?? throw new InvalidOperationException("the benchmark must run inside the Barnabas repository");
+            using var client = new LoadClient(Port);
+            client.ApiVersions();
+            return true;
         }
-
-        return folder;
+        catch (Exception e) when (e is SocketException or EndOfStreamException)
+        {
+            return false;
+        }
     }
+
+    private static (int, int) FindFreePorts()
+    {
+        using TcpListener first = new(IPAddress.Loopback, 0), second = new(IPAddress.Loopback, 0);
+        first.Start();
+        second.Start();
+        return (((IPEndPoint)first.LocalEndpoint).Port, ((IPEndPoint)second.LocalEndpoint).Port);
+    }
+
+    [LibraryImport("libc", EntryPoint = "kill")]
+    private static partial int Signal(int process, int signal);
+
+    [LibraryImport("libc", EntryPoint = "clock_getcpuclockid")]
+    private static partial int GetCpuClock(int process, out int clock);
+
+    [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    private static partial int GetTime(int clock, out TimeSpec time);
 }
+
+/// <summary>struct timespec on 64-bit Linux.</summary>
+internal readonly record struct TimeSpec(long Seconds, long Nanoseconds);

@@ -16,12 +16,31 @@ namespace Barnabas.Bench;
 internal sealed class LoadClient : IDisposable
 {
     private const short ProduceVersion = 9;
-    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private const int TimeoutMs = 120_000;
+    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+    {
+        NoDelay = true, ReceiveTimeout = TimeoutMs, SendTimeout = TimeoutMs,
+    };
+
     private readonly ByteWriter _out = new(64 * 1024);
     private byte[] _in = new byte[64 * 1024];
     private int _inStart, _inEnd, _sent;
 
-    public LoadClient(int port) => _socket.Connect(IPAddress.Loopback, port);
+    public LoadClient(int port)
+    {
+        try
+        {
+            _socket.Connect(IPAddress.Loopback, port);
+        }
+        catch (SocketException)
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Whether a response has started to arrive.</summary>
+    public bool HasResponse => _inEnd > _inStart || _socket.Available > 0;
 
     /// <summary>Sends a request and waits for its response.</summary>
     public T Call<T>(IMessage request, short version)
@@ -44,12 +63,17 @@ internal sealed class LoadClient : IDisposable
     /// <summary>Sends the buffered requests.</summary>
     public void Flush()
     {
-        for (var done = 0; done < _out.Length;)
-        {
-            done += _socket.Send(_out.Written[done..]);
-        }
-
+        SendFrame(_out.Written);
         _out.Reset();
+    }
+
+    /// <summary>Immediately sends encoded requests, including their size prefixes.</summary>
+    public void SendFrame(ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+        {
+            bytes = bytes[_socket.Send(bytes)..];
+        }
     }
 
     /// <summary>Reads the response to the oldest pending request.</summary>

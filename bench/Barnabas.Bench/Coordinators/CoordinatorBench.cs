@@ -27,7 +27,8 @@ internal static class CoordinatorBench
     {
         var values = new Dictionary<string, string>
         {
-            ["--only"] = "members,rebalance,commits,transactions", ["--brokers"] = BenchBroker.HasKafka ? "barnabas,kafka" : "barnabas",
+            ["--only"] = "members,rebalance,commits,transactions",
+            ["--brokers"] = BrokerProgram.KafkaHome is null ? "barnabas" : "barnabas,kafka",
             ["--seconds"] = "20", ["--warm-up"] = "10", ["--scale"] = "1", ["--settings"] = "",
         };
         if (options.Length % 2 != 0 || !options.Where((_, i) => i % 2 == 0).All(values.ContainsKey))
@@ -73,7 +74,9 @@ internal static class CoordinatorBench
         try
         {
             var data = Path.Combine(folder, "data");
-            using var broker = new BenchBroker(kind, data, $"{workload.Settings} {settings}");
+            var program = kind == BenchKind.Kafka ? BrokerProgram.Kafka() : BrokerProgram.Barnabas();
+            using var broker = new BenchBroker(program, data, $"{workload.Settings} {settings}");
+            broker.Start();
             var result = workload.Run(new CoordinatorLoad(broker, times, data));
             var item = result.CpuSeconds * 1e6 / result.Operations;
             Console.WriteLine(string.Create(
@@ -87,5 +90,11 @@ internal static class CoordinatorBench
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    private enum BenchKind
+    {
+        Barnabas,
+        Kafka,
     }
 }

@@ -48,7 +48,7 @@ public static class BatchCheck
     /// <summary>
     /// Estimates the time to decompress and validate a batch, in microseconds. <see cref="TryCheckCompressed"/> limits the output size.
     /// </summary>
-    /// <remarks>The divisors are compressed bytes per microsecond. They are round figures, chosen when <c>bench/codecs</c> was run on a
+    /// <remarks>The divisors are compressed bytes per microsecond. They are round figures, chosen when the codecs were benchmarked on a
     /// 2-vCPU Intel Xeon virtual machine (commit bdb12d4); the raw measurements were not kept. The gzip figure was 150 for a custom decoder
     /// that needed about three quarters of zlib's time, and is scaled accordingly. <c>CompressionBench</c> in <c>bench/Barnabas.Bench</c>
     /// measures this path.</remarks>

@@ -20,7 +20,6 @@ public sealed class SnippetTests
         ("docs/get-started/tutorial-dotnet.md", "dotnet new console", "needs nuget.org; TutorialTests compile and run the sources"),
         ("docs/develop/embedded-broker.md", "git clone URL", "the repository has no public URL yet; a test runs the other line"),
         ("docs/reference/benchmarks.md", "bench/", "runs for minutes and needs an idle host"),
-        ("docs/reference/benchmarks.md", "side-by-side", "runs for minutes and needs an idle host"),
         ("docs/internals/history.md", "./test ", "runs the tests"),
         ("docs/internals/simulation.md", "./test ", "runs the tests"),
         ("docs/internals/wire.md", "api Metadata", "a part of a schema, with explanations beside it"),

@@ -1,0 +1,98 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Barnabas.Compare;
+
+/// <summary>The facilities of Linux that the workloads need. Stateless.</summary>
+internal static unsafe partial class Linux
+{
+    private const int DontNeed = 4, Monotonic = 1, AbsoluteTime = 1, Interrupted = 4, LowestPriority = 19, ProtectRead = 1, MapShared = 1;
+
+    /// <summary>The monotonic time in nanoseconds, which is the unit of <see cref="Stopwatch"/> on Linux.</summary>
+    public static long NowNs => Stopwatch.GetTimestamp();
+
+    /// <summary>Returns the processor, memory and kernel in one line.</summary>
+    public static string DescribeMachine()
+    {
+        static string? Find(string file, string key) =>
+            File.ReadLines(file).FirstOrDefault(line => line.StartsWith(key, StringComparison.Ordinal))?.Split(':')[1].Trim();
+
+        var processor = Find("/proc/cpuinfo", "model name") ?? $"{RuntimeInformation.OSArchitecture}";
+        var memoryGiB = double.Parse(Find("/proc/meminfo", "MemTotal")!.Split(' ')[0], provider: null) / (1 << 20);
+        return $"{processor}, {Environment.ProcessorCount} cores, {memoryGiB:F0} GiB, Linux {Environment.OSVersion.Version.ToString(2)}";
+    }
+
+    /// <summary>Sleeps until a time of <see cref="NowNs"/>, more precisely than <see cref="Thread.Sleep(int)"/>.</summary>
+    public static void SleepUntil(long timeNs)
+    {
+        var time = new TimeSpec(timeNs / 1_000_000_000, timeNs % 1_000_000_000);
+        while (Sleep(Monotonic, AbsoluteTime, &time, null) == Interrupted)
+        {
+            // A signal ended the sleep early.
+        }
+    }
+
+    /// <summary>Gives the calling thread the lowest priority.</summary>
+    public static void LowerThreadPriority() => _ = SetPriority(0, 0, LowestPriority);
+
+    /// <summary>Writes back the file system that contains a folder.</summary>
+    public static void SyncFileSystem(string folder)
+    {
+        using var file = File.OpenHandle(Path.Combine(folder, "sync"), FileMode.Create, FileAccess.Write);
+        _ = SyncFs(file);
+    }
+
+    /// <summary>Writes a file back, and removes it from the page cache.</summary>
+    public static void Evict(string path)
+    {
+        using var file = Open(path);
+        _ = SyncData(file);
+        _ = Advise(file, 0, 0, DontNeed);
+    }
+
+    /// <summary>Returns how many bytes of a file are in the page cache, in whole pages.</summary>
+    public static long GetCachedBytes(string path)
+    {
+        using var file = Open(path);
+        var length = (nuint)RandomAccess.GetLength(file);
+        if (length == 0)
+        {
+            return 0;
+        }
+
+        var pages = new byte[(length / (nuint)Environment.SystemPageSize) + 1];
+        var address = Map(0, length, ProtectRead, MapShared, file, 0);
+        var isKnown = address != -1 && InCore(address, length, pages) == 0;
+        _ = Unmap(address, length);
+        return isKnown
+            ? (long)pages.Count(page => (page & 1) != 0) * Environment.SystemPageSize
+            : throw new IOException($"cannot query the page cache for {path}");
+    }
+
+    private static SafeFileHandle Open(string path) => File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
+
+    [LibraryImport("libc", EntryPoint = "clock_nanosleep")]
+    private static partial int Sleep(int clock, int flags, TimeSpec* time, TimeSpec* remaining);
+
+    [LibraryImport("libc", EntryPoint = "setpriority")]
+    private static partial int SetPriority(int kind, int id, int nice);
+
+    [LibraryImport("libc", EntryPoint = "syncfs")]
+    private static partial int SyncFs(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "fdatasync")]
+    private static partial int SyncData(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "posix_fadvise")]
+    private static partial int Advise(SafeFileHandle file, long position, long length, int advice);
+
+    [LibraryImport("libc", EntryPoint = "mmap")]
+    private static partial nint Map(nint address, nuint length, int protection, int flags, SafeFileHandle file, long position);
+
+    [LibraryImport("libc", EntryPoint = "munmap")]
+    private static partial int Unmap(nint address, nuint length);
+
+    [LibraryImport("libc", EntryPoint = "mincore")]
+    private static partial int InCore(nint address, nuint length, [Out] byte[] pages);
+}

@@ -1,0 +1,21 @@
+using Barnabas.Compare.Workloads;
+
+namespace Barnabas.Compare.Reports;
+
+/// <summary>One metric of one workload, as a row of a table or chart. Immutable.</summary>
+/// <param name="Workload">The workload.</param>
+/// <param name="Metric">The metric.</param>
+/// <param name="Barnabas">The values of Barnabas.</param>
+/// <param name="Kafka">The values of Kafka, or null if the workload omits Kafka.</param>
+internal sealed record Figure(Workload Workload, Metric Metric, Samples Barnabas, Samples? Kafka)
+{
+    /// <summary>Returns the figures that were measured, by workload and then by metric. Without metrics, it returns all.</summary>
+    public static Figure[] Select(Results results, IEnumerable<string> workloads, params Metric[] metrics) =>
+    [
+        .. from name in workloads
+           from metric in metrics.Length > 0 ? metrics : Metric.All
+           let ours = results.Find(name, Contender.Barnabas, metric)
+           where ours is not null
+           select new Figure(Catalog.All.Single(w => w.Name == name), metric, ours, results.Find(name, Contender.Kafka, metric)),
+    ];
+}

@@ -1,0 +1,58 @@
+namespace Barnabas.Compare.Reports;
+
+/// <summary>A quantity that workloads measure. Immutable.</summary>
+/// <param name="Key">The name in the results file.</param>
+/// <param name="Title">The name in tables.</param>
+/// <param name="Unit">The text after a value, including any space.</param>
+/// <param name="IsHigherBetter">Whether a higher value is better.</param>
+internal sealed record Metric(string Key, string Title, string Unit, bool IsHigherBetter = false)
+{
+    public static readonly Metric Cpu = new("cpu_s_per_gb", "CPU time per GB", " s");
+    public static readonly Metric Rate = new("records_per_s", "Records per second", "", IsHigherBetter: true);
+    public static readonly Metric P50 = new("p50_ms", "p50 latency", " ms");
+    public static readonly Metric P99 = new("p99_ms", "p99 latency", " ms");
+    public static readonly Metric DisturbedP99 = new("catch_up_p99_ms", "p99 during the catch-up", " ms");
+    public static readonly Metric Slowdown = new("p99_factor", "p99 relative to before", "×");
+    public static readonly Metric Cached = new("cached_percent", "Share left in the page cache", "%");
+    public static readonly Metric Start = new("start_ms", "Time to the first response", " ms");
+    public static readonly Metric Memory = new("resident_mib", "Resident memory", " MiB");
+    public static readonly Metric Creation = new("partitions_per_s", "Partitions created per second", "", IsHigherBetter: true);
+    public static readonly Metric Stop = new("stop_s", "Clean shutdown", " s");
+    public static readonly Metric Restart = new("restart_s", "Restart until all are served", " s");
+
+    /// <summary>All metrics, in the order in which tables list them.</summary>
+    public static readonly Metric[] All = [Cpu, Rate, P50, P99, DisturbedP99, Slowdown, Cached, Start, Creation, Memory, Stop, Restart];
+
+    /// <summary>Formats a number with three significant digits, and at most two decimals.</summary>
+    public static string FormatNumber(double value)
+    {
+        var step = Math.Pow(10, Math.Max(-2, Math.Floor(Math.Log10(Math.Max(value, 0.01))) - 2));
+        return (Math.Round(value / step) * step).ToString("#,0.##", provider: null);
+    }
+
+    /// <summary>Formats the median with the unit.</summary>
+    public string Format(Samples samples) => FormatNumber(samples.Median) + Unit;
+
+    /// <summary>Formats the median, followed by the range if the samples differ.</summary>
+    public string FormatWithRange(Samples samples) => (FormatNumber(samples.Min), FormatNumber(samples.Max)) is var (min, max) && min != max
+        ? $"{Format(samples)} ({min}–{max})"
+        : Format(samples);
+
+    /// <summary>Formats how many times better the first median is than the second.</summary>
+    public string FormatRatio(Samples ours, Samples other) =>
+        (IsHigherBetter ? ours.Median / other.Median : other.Median / ours.Median) is var ratio && double.IsFinite(ratio)
+            ? FormatNumber(ratio)
+            : "";
+}
+
+/// <summary>The values of one metric from all rounds. There is at least one. Immutable.</summary>
+internal sealed class Samples(IEnumerable<double> values)
+{
+    private readonly double[] _sorted = [.. values.Order()];
+
+    public double Min => _sorted[0];
+
+    public double Max => _sorted[^1];
+
+    public double Median => (_sorted[(_sorted.Length - 1) / 2] + _sorted[_sorted.Length / 2]) / 2;
+}

@@ -1,0 +1,90 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Barnabas.Compare.Workloads;
+
+namespace Barnabas.Compare.Reports;
+
+/// <summary>The raw results of one workload, and the conditions of the run. Owned by the main thread.</summary>
+internal sealed class WorkloadResult
+{
+    public required string Machine { get; init; }
+
+    /// <summary>Kafka's version, or null if Kafka did not run.</summary>
+    public string? Kafka { get; init; }
+
+    public required double Scale { get; init; }
+
+    /// <summary>The value of each round, by contender and metric.</summary>
+    public OrderedDictionary<string, OrderedDictionary<string, List<double>>> Rounds { get; init; } = [];
+
+    /// <summary>Adds one round, with four significant digits.</summary>
+    public void Add(string contender, (Metric Metric, double Value)[] values)
+    {
+        Rounds.TryAdd(contender, []);
+        foreach (var (metric, value) in values)
+        {
+            Rounds[contender].TryAdd(metric.Key, []);
+            Rounds[contender][metric.Key].Add(double.Parse($"{value:G4}", provider: null));
+        }
+    }
+
+    /// <summary>Returns the values of a metric, or null if it was not measured.</summary>
+    public Samples? Find(string contender, Metric metric) =>
+        Rounds.GetValueOrDefault(contender)?.GetValueOrDefault(metric.Key) is { Count: > 0 } values ? new Samples(values) : null;
+}
+
+/// <summary>The contents of a results file. Owned by the main thread.</summary>
+internal sealed partial class Results
+{
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase, WriteIndented = true, NewLine = "\n", RespectNullableAnnotations = true,
+    };
+
+    /// <summary>The results by workload name.</summary>
+    public required OrderedDictionary<string, WorkloadResult> Workloads { get; init; }
+
+    public static Results Empty() => new() { Workloads = [] };
+
+    /// <exception cref="IOException">The file cannot be read, or is not a results file.</exception>
+    public static Results Load(string path)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<Results>(File.ReadAllText(path), Json) is { } results
+                && !results.Workloads.ContainsValue(null!)
+                ? results
+                : throw new JsonException("It contains null.");
+        }
+        catch (JsonException error)
+        {
+            throw new IOException($"{path} is not a results file of bench/compare: {error.Message}");
+        }
+    }
+
+    /// <summary>Returns the values of a metric, or null if it was not measured.</summary>
+    public Samples? Find(string workload, string contender, Metric metric) =>
+        Workloads.GetValueOrDefault(workload)?.Find(contender, metric);
+
+    /// <summary>Replaces the file atomically. It lists the workloads in the catalog's order, with each metric on one line.</summary>
+    public void Save(string path)
+    {
+        var names = Catalog.All.Select(workload => workload.Name).Union(Workloads.Keys).Where(Workloads.ContainsKey);
+        var sorted = new Results { Workloads = new(names.Select(name => KeyValuePair.Create(name, Workloads[name]))) };
+        var text = NumberList().Replace(
+            JsonSerializer.Serialize(sorted, Json), list => $"[{string.Join(", ", list.Groups[1].Captures)}]");
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        try
+        {
+            File.WriteAllText($"{path}.tmp", text + "\n");
+            File.Move($"{path}.tmp", path, overwrite: true);
+        }
+        finally
+        {
+            File.Delete($"{path}.tmp");
+        }
+    }
+
+    [GeneratedRegex(@"\[(?:\s+([-+.\dE]+),?)+\s+\]")]
+    private static partial Regex NumberList();
+}

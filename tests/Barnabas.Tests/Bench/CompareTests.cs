@@ -1,0 +1,135 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Xml.Linq;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+using Barnabas.Tests.App;
+using Barnabas.Tests.Broker.Platform;
+
+namespace Barnabas.Tests.Bench;
+
+/// <summary>Runs the program behind bench/compare with tiny workloads. No test asserts a speed.</summary>
+public sealed class CompareTests : IDisposable
+{
+    private static readonly string Compare =
+        Checkout.At($"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll");
+
+    private readonly TempFolder _folder = new();
+
+    private string[] Measuring =>
+        ["--no-kafka", "--program", ProgramTests.Program, "--data", _folder.At("data"), "--output", _folder.At("results.json")];
+
+    public void Dispose() => _folder.Dispose();
+
+    [PeerFact(Need.Unix)]
+    public void Tables_and_charts_match_the_stored_results() => Run("--check").Succeeded();
+
+    [PeerFact(Need.Unix)]
+    public void Publishing_merges_a_partial_run_and_an_edited_table_fails_the_check()
+    {
+        var checkout = _folder.At("checkout");
+        foreach (var file in new[] { "README.md", "docs/reference/benchmarks.md" })
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(checkout, file))!);
+            File.Copy(Checkout.At(file), Path.Combine(checkout, file));
+        }
+
+        Directory.CreateDirectory(Path.Combine(checkout, "bench"));
+        File.WriteAllText(
+            Path.Combine(checkout, "bench/results.json"), """{"workloads": {"small": {"machine": "Old", "scale": 1, "rounds": {}}}}""");
+        File.WriteAllText(_folder.At("part.json"), """
+            {"workloads": {"read": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
+              "barnabas": {"cpu_s_per_gb": [9, 1234.5, 7]}, "kafka": {"cpu_s_per_gb": [27]}, "baseline": {"cpu_s_per_gb": [1]}}}}}
+            """.ReplaceLineEndings("\r\n"), System.Text.Encoding.UTF8);
+        Run("--checkout", checkout, "--from", _folder.At("part.json"), "--publish").Succeeded();
+
+        var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
+        Assert.Contains("one consumer | 9 s | 27 s |", File.ReadAllText(readme));
+        Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md")));
+        var chart = XDocument.Load(Path.Combine(checkout, "docs/reference/charts/cpu.svg"));
+        Assert.Contains(chart.Descendants(), text => text.Value == "27 s");
+        Assert.Contains("\"small\"", stored);
+        Assert.DoesNotContain("baseline", stored);
+
+        File.WriteAllText(readme, File.ReadAllText(readme).Replace("| 9 s |", "| 1 s |"));
+        var check = Run("--checkout", checkout, "--check");
+        Assert.Equal(1, check.ExitCode);
+        Assert.StartsWith("compare: README.md differs from bench/results.json", check.Errors);
+    }
+
+    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    public void Run_measures_both_programs_in_every_round_and_leaves_nothing_behind()
+    {
+        string[] workloads = ["start", "idempotent", "lz4", "read", "steady", "topics-8", "many"];
+        var first = string.Join(',', workloads[1..^1]);
+        var result = Run([.. Measuring, "--baseline", ProgramTests.Program, "--only", first, "--scale", "0.002", "--rounds", "2"]);
+        Assert.Matches(@"read +CPU time per GB +barnabas .* baseline .* ratio", result.Succeeded().Text);
+        Run([.. Measuring, "--only", "many,start", "--scale", "0.002", "--rounds", "1"]).Succeeded();
+
+        using var json = JsonDocument.Parse(File.ReadAllText(_folder.At("results.json")));
+        var stored = json.RootElement.GetProperty("workloads");
+        Assert.Equal(workloads, stored.EnumerateObject().Select(workload => workload.Name));
+        Assert.Equal(2, stored.GetProperty("steady").GetProperty("rounds").GetProperty("baseline").GetProperty("p99_ms").GetArrayLength());
+        AssertNothingRemains();
+    }
+
+    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    public void Interruption_stops_the_broker_and_removes_its_data()
+    {
+        string[] arguments = [Compare, .. Measuring, "--only", "trickle", "--scale", "100"];
+        using var process = Programs.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardError = true });
+        try
+        {
+            Polling.Until(() => Directory.Exists(_folder.At($"data/compare-{process.Id}/barnabas/trickle-run0-0-0")), "the workload runs");
+            Assert.Single(FindBrokers());
+
+            // SIGINT has the same handler, but a test runner in the background passes it on as ignored.
+            Command.Run("kill", ["-TERM", $"{process.Id}"]).Succeeded();
+            Assert.True(process.WaitForExit(Polling.Limit));
+            Assert.Equal(130, process.ExitCode);
+            AssertNothingRemains();
+        }
+        finally
+        {
+            process.Kill(entireProcessTree: true);
+        }
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Broker_that_does_not_start_is_reported_with_its_output()
+    {
+        var program = _folder.At("busy");
+        const string Script = "#!/bin/sh\necho the port is in use\nexit 1";
+        Command.Run("sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", program, Script]).Succeeded();
+        var result = Run([.. Measuring, "--program", program, "--only", "small", "--scale", "0.001"]);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Matches(@"small failed: barnabas: the broker did not start on port \d+.*\nthe port is in use", result.Errors);
+        AssertNothingRemains();
+    }
+
+    [PeerTheory(Need.Linux)]
+    [InlineData("--only small,smal", "unknown workload 'smal'")]
+    [InlineData("--rounds 0", "--rounds must be an integer from 1 to 100")]
+    [InlineData("--scale --publish", "--scale needs a value")]
+    [InlineData("--baseline /missing", "--baseline: the file /missing does not exist")]
+    [InlineData("--only small", "KAFKA_HOME is not set")]
+    public void Invalid_command_line_is_rejected(string arguments, string message)
+    {
+        var result = Command.Run("env", ["-u", "KAFKA_HOME", "dotnet", Compare, .. arguments.Split(' ')]);
+        Assert.Equal(2, result.ExitCode);
+        Assert.StartsWith($"compare: {message}", result.Errors);
+    }
+
+    private static CommandResult Run(params string[] arguments) =>
+        Command.Run("dotnet", [Compare, .. arguments], limit: TimeSpan.FromMinutes(5));
+
+    private void AssertNothingRemains()
+    {
+        Assert.Empty(FindBrokers());
+        Assert.Empty(Directory.GetFileSystemEntries(_folder.At("data")));
+    }
+
+    /// <summary>Returns the processes that have a properties file of this test on their command line.</summary>
+    private string[] FindBrokers() => Command.Run("sh", ["-c", "grep -lsa \"$0[/]compare-\" /proc/[0-9]*/cmdline", _folder.At("data")])
+        .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+}
