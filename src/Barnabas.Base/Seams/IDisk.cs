@@ -20,7 +20,7 @@ public enum FileOpen
 /// <param name="Name">The name, without its path.</param>
 /// <param name="IsDirectory">Whether the entry is a directory.</param>
 /// <param name="Length">The size in bytes, or 0 for a directory.</param>
-/// <param name="ModifiedMs">The wall-clock time of the last modification.</param>
+/// <param name="ModifiedMs">The wall-clock time of the last modification, or 0 for a directory.</param>
 public sealed record DiskEntry(string Name, bool IsDirectory, long Length, long ModifiedMs);
 
 /// <summary>

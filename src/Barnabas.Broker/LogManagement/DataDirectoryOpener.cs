@@ -24,6 +24,9 @@ internal sealed record DataDirectoryOptions(
     /// <summary>The cluster that a node without data has discovered; null if discovery was not needed.</summary>
     public DiscoveredCluster? Cluster { get; init; }
 
+    /// <summary>Reads the topic IDs of many partitions concurrently. See <see cref="LogDirectory.Open"/>.</summary>
+    public Action<int, Action<int>>? ForEach { get; init; }
+
     /// <summary>Throws if this node cannot use the metadata in an existing directory. It must not change the directory.</summary>
     public Action<LogDirectory> ValidateMetadata { get; init; } = _ => { };
 }
@@ -148,7 +151,7 @@ internal static class DataDirectoryOpener
         if (!offline.ContainsKey(path))
         {
             RunOrMarkOffline(options, path, offline, () =>
-                opened[path] = LogDirectory.Open(options.Disk, path, options.Randomness.NextUuid()));
+                opened[path] = LogDirectory.Open(options.Disk, path, options.Randomness.NextUuid(), options.ForEach));
         }
     }
 

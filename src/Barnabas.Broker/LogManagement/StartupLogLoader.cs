@@ -29,7 +29,7 @@ internal sealed class StartupLogLoader(
     public IEnumerable<RecoveringLog> Recovering => Volatile.Read(ref _recovering).Where(log => log.IsPending);
 
     /// <summary>
-    /// Marks the directories as in use and opens their logs, one per core at a time. <paramref name="opened"/> receives the usable logs,
+    /// Marks the directories as in use and opens their logs, several at a time. <paramref name="opened"/> receives the usable logs,
     /// and those that are left to <see cref="RecoverRemaining"/>.
     /// </summary>
     public void Run(MetadataImage image, Action<IReadOnlyList<FoundLog>, IReadOnlyList<RecoveringLog>> opened) =>

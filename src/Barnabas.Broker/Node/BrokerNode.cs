@@ -179,6 +179,7 @@ public sealed class BrokerNode : IAsyncDisposable
             Disk = _disk,
             Transport = _options.WrapTransport(_group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport()),
             Threads = _group,
+            ForEach = BlockingWork.ForEach,
             Randomness = new Randomness((ulong)Random.Shared.NextInt64()),
             Failed = cause => _failed.TrySetResult(cause),
             OpensController = _options.OpensController,

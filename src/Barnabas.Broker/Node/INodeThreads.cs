@@ -21,7 +21,7 @@ internal interface INodeThreads
     ILoopHost NewDiskHost();
 
     /// <summary>
-    /// Runs <paramref name="work"/>, which may block, for each index below <paramref name="count"/> on one thread per core.
+    /// Runs <paramref name="work"/>, which may block, for each index below <paramref name="count"/> on several threads.
     /// <paramref name="done"/> runs on one of these threads after the last index is processed.
     /// </summary>
     void RunInParallel(int count, Action<int> work, Action done);

@@ -101,6 +101,7 @@ internal sealed class NodeCore
             new DataDirectoryOptions(config, _dependencies.Disk, _dependencies.Clock, _dependencies.Randomness, voter, _dependencies.Log)
         {
             Cluster = _cluster,
+            ForEach = _dependencies.ForEach,
             ValidateMetadata = directory =>
                 otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
         });

@@ -42,6 +42,9 @@ internal sealed record NodeDependencies
     /// <summary>Returns an error if the process lacks the resources, other than disk space, for this many new partitions.</summary>
     public Func<int, ApiError> CheckProcessCapacity { get; init; } = _ => ApiError.None;
 
+    /// <summary>Runs an action for each index below a count concurrently, and waits for them. Null if there are no threads.</summary>
+    public Action<int, Action<int>>? ForEach { get; init; }
+
     /// <summary>Overrides of the log configuration.</summary>
     public LogOverrides LogOverrides { get; init; } = LogOverrides.None;
 

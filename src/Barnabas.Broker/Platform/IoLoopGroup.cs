@@ -99,11 +99,11 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         }
     }
 
-    // This uses the runtime's thread pool, which has one thread per core, because the background pool is small.
+    // This does not use the background pool, because it is small.
     void INodeThreads.RunInParallel(int count, Action<int> work, Action done) => ThreadPool.UnsafeQueueUserWorkItem(
         _ =>
         {
-            Parallel.For(0, count, work);
+            BlockingWork.ForEach(count, work);
             done();
         },
         null);

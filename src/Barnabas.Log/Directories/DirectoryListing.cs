@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.ExceptionServices;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.WriteAhead;
@@ -9,7 +10,7 @@ namespace Barnabas.Log.Directories;
 internal static class DirectoryListing
 {
     internal const string DeletedSuffix = "-delete", StraySuffix = "-stray", FutureSuffix = "-future";
-    private const int MaxNameLength = 255;
+    private const int MaxNameLength = 255, MinConcurrentReads = 256;
 
     internal readonly record struct Contents(
         IReadOnlyList<PartitionDirectory> Partitions, IReadOnlyList<PartitionDirectory> Futures, IReadOnlyList<string> PendingDeletions,
@@ -19,7 +20,7 @@ internal static class DirectoryListing
     /// Returns the partition, future, deleted and stray directories. Files are ignored. Any other subdirectory causes a
     /// <see cref="LogDirectoryException"/>.
     /// </summary>
-    internal static Contents Read(IDisk disk, string path)
+    internal static Contents Read(IDisk disk, string path, Action<int, Action<int>>? forEach)
     {
         var (partitions, futures) = (new List<PartitionDirectory>(), new List<PartitionDirectory>());
         var (pendingDeletions, strays) = (new List<string>(), new List<string>());
@@ -44,7 +45,7 @@ internal static class DirectoryListing
             {
                 var list = entry.Name.EndsWith(FutureSuffix, StringComparison.Ordinal) ? futures : partitions;
                 topic = partition.Topic == topic ? topic : partition.Topic; // The partitions of a topic share one string.
-                list.Add(ReadPartitionDirectory(disk, partition with { Topic = topic }, full));
+                list.Add(new PartitionDirectory(partition with { Topic = topic }, null, full));
             }
             else
             {
@@ -54,7 +55,7 @@ internal static class DirectoryListing
             }
         }
 
-        return new Contents(partitions, futures, pendingDeletions, strays);
+        return new Contents(ReadTopicIds(disk, partitions, forEach), ReadTopicIds(disk, futures, null), pendingDeletions, strays);
     }
 
     /// <summary>
@@ -66,6 +67,30 @@ internal static class DirectoryListing
         var tail = string.Create(CultureInfo.InvariantCulture, $".{unique.High:x16}{unique.Low:x16}{suffix}");
         var name = partition.ToString();
         return name[..Math.Min(name.Length, MaxNameLength - tail.Length)] + tail;
+    }
+
+    private static PartitionDirectory[] ReadTopicIds(IDisk disk, List<PartitionDirectory> listed, Action<int, Action<int>>? forEach)
+    {
+        if (forEach is null || listed.Count < MinConcurrentReads)
+        {
+            return [.. listed.Select(found => ReadPartitionDirectory(disk, found.Partition, found.Path))];
+        }
+
+        var read = new PartitionDirectory[listed.Count];
+        ExceptionDispatchInfo? failure = null;
+        forEach(listed.Count, i =>
+        {
+            try
+            {
+                read[i] = failure is null ? ReadPartitionDirectory(disk, listed[i].Partition, listed[i].Path) : listed[i];
+            }
+            catch (IOException e)
+            {
+                failure = ExceptionDispatchInfo.Capture(e);
+            }
+        });
+        failure?.Throw();
+        return read;
     }
 
     private static PartitionDirectory ReadPartitionDirectory(IDisk disk, TopicPartition partition, string path)

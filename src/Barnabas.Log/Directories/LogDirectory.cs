@@ -44,7 +44,7 @@ public sealed class LogDirectory : IDisposable
     private readonly bool _isIdNew;
     private readonly IReadOnlyList<string> _strays;
 
-    private LogDirectory(IDisk disk, string path, DirectoryLock directoryLock, Uuid newDirectoryId)
+    private LogDirectory(IDisk disk, string path, DirectoryLock directoryLock, Uuid newDirectoryId, Action<int, Action<int>>? forEach)
     {
         _disk = disk;
         _lock = directoryLock;
@@ -57,7 +57,7 @@ public sealed class LogDirectory : IDisposable
         LogStarts = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.LogStarts));
         HighWatermarks = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.HighWatermarks));
         CleanerOffsets = new DirectoryCheckpoint(disk, GetPath(OffsetCheckpoint.CleanerOffsets));
-        var found = DirectoryListing.Read(disk, path);
+        var found = DirectoryListing.Read(disk, path, forEach);
         Partitions = found.Partitions;
         Futures = found.Futures;
         PendingDeletions = found.PendingDeletions;
@@ -153,16 +153,17 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>
     /// Locks and reads a formatted directory without changing it. Throws <see cref="LogDirectoryException"/> if it is already locked.
-    /// <paramref name="newDirectoryId"/> is used if the directory has no ID yet.
+    /// <paramref name="newDirectoryId"/> is used if the directory has no ID yet. <paramref name="forEach"/> runs an action for each index
+    /// below a count concurrently, and waits for them; with it, many topic IDs are read concurrently.
     /// </summary>
-    public static LogDirectory Open(IDisk disk, string path, Uuid newDirectoryId)
+    public static LogDirectory Open(IDisk disk, string path, Uuid newDirectoryId, Action<int, Action<int>>? forEach = null)
     {
         var directoryLock = DirectoryLock.TryAcquire(disk, path)
             ?? throw new LogDirectoryException($"{path} is in use by another broker; stop that broker, or choose another directory");
         LogDirectory? opened = null;
         try
         {
-            opened = new LogDirectory(disk, path, directoryLock, newDirectoryId);
+            opened = new LogDirectory(disk, path, directoryLock, newDirectoryId, forEach);
             return opened;
         }
         finally

@@ -220,9 +220,8 @@ public sealed class FileDisk : IDisk
         }
     }
 
-    private static DiskEntry ToEntry(ref FileSystemEntry entry) => new(
-        entry.FileName.ToString(),
-        entry.IsDirectory,
-        entry.IsDirectory ? 0 : entry.Length,
-        entry.LastWriteTimeUtc.ToUnixTimeMilliseconds());
+    // The length and time cost one system call per entry, which a log directory with many partitions cannot afford.
+    private static DiskEntry ToEntry(ref FileSystemEntry entry) => entry.IsDirectory
+        ? new DiskEntry(entry.FileName.ToString(), true, 0, 0)
+        : new DiskEntry(entry.FileName.ToString(), false, entry.Length, entry.LastWriteTimeUtc.ToUnixTimeMilliseconds());
 }
