@@ -172,7 +172,8 @@ internal sealed class MetadataStage
             Credentials = _network.Sasl?.ToControllers,
             RequestTimeoutMs = quorum.RequestTimeoutMs,
             InterBrokerListener = new ReplicationConfig(Config).Listener,
-            AutoJoin = Config.HasController && (quorum.AutoJoin || joinsVoters),
+            AutoJoin = Config.HasController && quorum.AutoJoin,
+            JoinsOnce = Config.HasController && joinsVoters,
         };
         return new QuorumDriver(
             new QuorumDriverDependencies(node, _dependencies.Threads.Control, _dependencies.Threads.Background, _dependencies.Clock,

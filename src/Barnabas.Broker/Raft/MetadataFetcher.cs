@@ -36,6 +36,9 @@ public sealed record QuorumPeers(
 
     /// <summary><c>controller.quorum.auto.join.enable</c>: whether this controller adds itself to the voters.</summary>
     public bool AutoJoin { get; init; }
+
+    /// <summary>Whether this controller adds itself to the voters of a new cluster. It stays out once an operator removes it.</summary>
+    public bool JoinsOnce { get; init; }
 }
 
 /// <summary>

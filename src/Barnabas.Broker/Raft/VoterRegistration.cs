@@ -16,7 +16,7 @@ internal sealed class VoterRegistration
     private readonly QuorumPeers _peers;
     private readonly VoterClient _client;
     private readonly LoopTimer _retryTimer;
-    private bool _isInFlight;
+    private bool _isInFlight, _hasJoined;
     private string? _lastWarning;
 
     public VoterRegistration(QuorumContext context, QuorumPeers peers, VoterClient client, MetadataFetcher follower)
@@ -39,6 +39,7 @@ internal sealed class VoterRegistration
     /// </summary>
     public void Update()
     {
+        _hasJoined |= Raft.IsVoter && !Raft.HasUncommittedVoterChange;
         if (_isInFlight || Raft.IsLeader || Raft.KRaftVersion == 0 || !_follower.HasCaughtUp || _follower.Leader is not { } leader)
         {
             return;
@@ -51,7 +52,7 @@ internal sealed class VoterRegistration
                 Send<UpdateRaftVoterResponse>(CreateUpdateRequest(), response => (response.ErrorCode, null));
             }
         }
-        else if (_peers.AutoJoin)
+        else if (_peers.AutoJoin || (_peers.JoinsOnce && !_hasJoined))
         {
             if (Raft.Voters.Voters.FirstOrDefault(candidate => candidate.Key.Id == Self.Key.Id) is { } former)
             {
