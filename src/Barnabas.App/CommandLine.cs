@@ -72,12 +72,7 @@ internal static class CommandLine
             ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
             LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),
-            HealthCommand.CreateCommand(),
-            new Command("cluster", "Maintain a multi-node cluster")
-            {
-                CanStopCommand.CreateCommand(), RecoverQuorumCommand.CreateCommand(),
-            },
-            CreateVersionCommand(), CreateHelpCommand(),
+            HealthCommand.CreateCommand(), ClusterCommands.CreateCommand(), CreateVersionCommand(), CreateHelpCommand(),
         };
 
         // Outside Windows, /h and /? are file paths, not requests for help.

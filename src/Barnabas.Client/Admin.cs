@@ -73,7 +73,7 @@ public sealed class Admin : IAsyncDisposable, IDisposable
     /// <summary>Creates schedule topics, and lists the records that wait in them.</summary>
     public ScheduleAdmin Schedules { get; }
 
-    /// <summary>Sends requests for the diagnoses of the command line, which the public API does not cover.</summary>
+    /// <summary>Sends requests for diagnoses and cluster operations, which the public API does not cover.</summary>
     internal AdminCalls Calls { get; }
 
     /// <summary>Fails pending calls, and closes all connections.</summary>

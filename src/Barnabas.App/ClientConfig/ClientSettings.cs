@@ -47,9 +47,10 @@ internal sealed class ClientSettings
     /// <param name="file">The properties file, or null.</param>
     /// <param name="arguments">The <c>KEY=VALUE</c> settings of the command line.</param>
     /// <param name="kinds">The clients of the command.</param>
+    /// <param name="isServerFile">True if the file is a node's configuration, whose server keys are expected.</param>
     /// <exception cref="ArgumentException">A setting or the address is invalid.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public ClientSettings(string? brokers, string? file, IEnumerable<string> arguments, ClientKinds kinds)
+    public ClientSettings(string? brokers, string? file, IEnumerable<string> arguments, ClientKinds kinds, bool isServerFile = false)
     {
         (_kinds, _file) = (kinds, file);
         _arguments =
@@ -68,7 +69,7 @@ internal sealed class ClientSettings
             throw new ArgumentException($"{Origin}: '{Brokers}' is not a list of brokers; expected HOST:PORT, such as {DefaultBrokers}");
         }
 
-        foreach (var entry in unknown)
+        foreach (var entry in isServerFile ? [] : unknown)
         {
             // Applying the entry throws if the unknown key may be a security setting.
             CreateOptions(kinds).ForEach(options => PropertiesFile.Apply(file!, [entry], options));
@@ -95,7 +96,7 @@ internal sealed class ClientSettings
     public IEnumerable<string> ArgumentKeys => _arguments.Select(argument => argument.Key);
 
     /// <summary>Reads the settings of a <c>barnabas</c> command, which rejects every <c>-X</c> setting without effect.</summary>
-    /// <inheritdoc cref="ClientSettings(string, string, IEnumerable{string}, ClientKinds)"/>
+    /// <inheritdoc cref="ClientSettings(string, string, IEnumerable{string}, ClientKinds, bool)"/>
     public static ClientSettings ReadStrictly(string? brokers, string? file, IEnumerable<string> arguments, ClientKinds kinds)
     {
         var settings = new ClientSettings(brokers, file, arguments, kinds);

@@ -46,6 +46,12 @@ internal sealed class ConnectionOptions
     public bool IsSpecified(ParseResult parsed) =>
         (parsed.GetResult(BrokerOptions[0]) ?? parsed.GetResult(FileOption) ?? parsed.GetResult(SettingsOption.Flag)) is not null;
 
+    /// <summary>Returns the connection options of a command line, each after a space, for a command that a message suggests.</summary>
+    public string Repeat(ParseResult parsed) => string.Concat(
+        from option in new[] { BrokerOptions[0], FileOption, SettingsOption.Flag }
+        from token in parsed.GetResult(option)?.Tokens ?? []
+        select token.Value.Contains(' ') ? $" {option} '{token.Value}'" : $" {option} {token.Value}");
+
     /// <summary>The settings of a command line.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or has no effect.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>

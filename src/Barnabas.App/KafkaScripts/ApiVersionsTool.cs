@@ -17,14 +17,18 @@ internal static class ApiVersionsTool
         foreach (var broker in (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
             broker => !broker.IsFenced))
         {
-            var served =
-                (await admin.Cluster.ListApisAsync(broker.Id, cancellationToken).ConfigureAwait(false)).ToDictionary(api => api.Key);
-            output.WriteLine($"{broker.Host}:{broker.Port} (id: {broker.Id} rack: {broker.Rack ?? "null"} isFenced: false) -> (");
-            output.WriteLine(string.Join(",\n", served.Values.Select(FormatApi)));
-            output.WriteLine(")");
+            Print(broker, await admin.Cluster.ListApisAsync(broker.Id, cancellationToken).ConfigureAwait(false), output);
         }
 
         return 0;
+    }
+
+    /// <summary>Prints the API versions of one node.</summary>
+    public static void Print(BrokerInfo node, IReadOnlyList<ServedApi> apis, TextWriter output)
+    {
+        output.WriteLine($"{node.Host}:{node.Port} (id: {node.Id} rack: {node.Rack ?? "null"} isFenced: false) -> (");
+        output.WriteLine(string.Join(",\n", apis.Select(FormatApi)));
+        output.WriteLine(")");
     }
 
     private static string FormatApi(ServedApi api)

@@ -16,6 +16,10 @@ internal sealed record JavaStyleError(ErrorCode Error, string? BrokerMessage = n
         ErrorCode.GroupSubscribedToTopic =>
             "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.",
         ErrorCode.UnknownTopicOrPartition => "This server does not host this topic-partition.",
+        ErrorCode.OffsetOutOfRange => "The requested offset is not within the range of offsets maintained by the server.",
+        ErrorCode.PolicyViolation => "Request parameters do not satisfy the configured policy.",
+        ErrorCode.PreferredLeaderNotAvailable => "The preferred leader was not available.",
+        ErrorCode.EligibleLeadersNotAvailable => "Eligible topic partition leaders are not available.",
         _ => Error.ProtocolName(),
     };
 

@@ -38,6 +38,14 @@ internal static class KafkaScriptRunner
         "kafka-acls" => AclsTool.Create(),
         "kafka-delegation-tokens" => DelegationTokensTool.Create(),
         "kafka-storage" => StorageTool.Create(),
+        "kafka-reassign-partitions" => ReassignPartitionsTool.Create(),
+        "kafka-leader-election" => LeaderElectionTool.Create(),
+        "kafka-metadata-quorum" => MetadataQuorumTool.Create(),
+        "kafka-features" => FeaturesTool.Create(),
+        "kafka-cluster" => ClusterTool.Create(),
+        "kafka-get-offsets" => GetOffsetsTool.Create(),
+        "kafka-delete-records" => DeleteRecordsTool.Create(),
+        "kafka-log-dirs" => LogDirsTool.Create(),
         _ => null,
     };
 
@@ -47,7 +55,6 @@ internal static class KafkaScriptRunner
         "kafka-transactions" => "use 'barnabas txn'",
         "kafka-dump-log" => "use 'barnabas log dump'",
         "kafka-producer-perf-test" or "kafka-consumer-perf-test" or "kafka-e2e-latency" => "use 'barnabas bench'",
-        "kafka-get-offsets" or "kafka-log-dirs" => "'barnabas topic describe TOPIC' shows the start and end offsets",
         _ => "see 'barnabas help', or use Kafka's script against a running broker",
     };
 

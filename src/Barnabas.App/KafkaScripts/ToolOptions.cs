@@ -8,6 +8,8 @@ using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Connections;
 
 namespace Barnabas.App.KafkaScripts;
 
@@ -17,7 +19,8 @@ namespace Barnabas.App.KafkaScripts;
 /// </summary>
 internal sealed class ToolOptions
 {
-    private const string NeedsValue = "=", MayHaveValue = "=?";
+    private const string NeedsValue = "=", MayHaveValue = "=?", ServerOption = "bootstrap-server",
+        ControllerOption = "bootstrap-controller";
 
     private readonly string _tool;
     private readonly Lazy<ClientSettings> _client;
@@ -36,11 +39,14 @@ internal sealed class ToolOptions
         var known = $"{tool.Options} {tool.Subcommands} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
             .Select(option => option.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
         var parsed = new ToolOptions(tool);
-        args = [.. args.Select((arg, index) => index == 0 && tool.Subcommands.Length > 0 && !arg.StartsWith('-')
-            ? $"--{arg}"
-            : tool.ShortNames.GetValueOrDefault(arg, arg))];
+        var needsSubcommand = tool.Subcommands.Length > 0;
+        args = [.. args];
         for (var i = 0; i < args.Length; i++)
         {
+            // The first argument that is neither an option nor a value is the subcommand.
+            var isSubcommand = needsSubcommand && !args[i].StartsWith('-');
+            needsSubcommand &= !isSubcommand;
+            args[i] = isSubcommand ? $"--{args[i]}" : tool.ShortNames.GetValueOrDefault(args[i], args[i]);
             if (!args[i].StartsWith("--", StringComparison.Ordinal) || args[i].Length == 2)
             {
                 Console.Error.WriteLine($"barnabas: ignoring '{args[i]}', which is not an option, as Kafka's tool does");
@@ -113,6 +119,11 @@ internal sealed class ToolOptions
         : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
         : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
 
+    /// <inheritdoc cref="GetNumber"/>
+    public long? GetLong(string name) => GetValue(name) is not { } text ? null
+        : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
+        : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
+
     /// <summary>Returns the value of a required option.</summary>
     /// <exception cref="ArgumentException">The option is missing.</exception>
     public string GetRequired(string name)
@@ -150,6 +161,28 @@ internal sealed class ToolOptions
     /// <summary>Creates an admin client. It retries until its timeout, because scripts often start the broker concurrently.</summary>
     public Admin CreateAdmin() => new(Client.Configure(new AdminOptions()));
 
+    /// <summary>Creates an admin client for requests that one node must serve, and that need no metadata.</summary>
+    public Admin CreateAdmin(BrokerInfo node)
+    {
+        var options = Client.Configure(new AdminOptions());
+        options.BootstrapServers = $"{new BrokerAddress(node.Host, node.Port)}";
+        return new Admin(options);
+    }
+
+    /// <summary>Creates an admin client for the brokers or, with <c>--bootstrap-controller</c>, for the active controller.</summary>
+    public async Task<Admin> CreateAdminAsync(CancellationToken cancellationToken)
+    {
+        if (!Has(ControllerOption))
+        {
+            return CreateAdmin();
+        }
+
+        var admin = CreateAdmin();
+        await using var _ = admin.ConfigureAwait(false);
+        var cluster = await admin.Cluster.DescribeControllersAsync(cancellationToken).ConfigureAwait(false);
+        return cluster.Brokers.FirstOrDefault(node => node.Id == cluster.Controller) is { } active ? CreateAdmin(active) : CreateAdmin();
+    }
+
     /// <summary>Returns the message for an error from the cluster, with a hint if it is an authorization error.</summary>
     public string Explain(BarnabasException exception)
     {
@@ -170,6 +203,11 @@ internal sealed class ToolOptions
             "kafka-acls" => $"acl {action}",
             "kafka-consumer-groups" => Has("reset-offsets") ? "group seek" : $"group {action}",
             "kafka-configs" => changesPassword ? "user add" : Has("alter") ? "config set" : "config get",
+            "kafka-reassign-partitions" => "cluster reassign",
+            "kafka-leader-election" => "cluster elect",
+            "kafka-delete-records" => "topic trim",
+            "kafka-features" or "kafka-metadata-quorum" when !Has("describe") => "features set",
+            "kafka-cluster" when Has("id") => "quorum remove",
             _ => _tool,
         };
         return AuthorizationHint.Explain(exception, command, [.. GetValues(kind), .. GetValues("entity-name")], Client);
@@ -178,11 +216,12 @@ internal sealed class ToolOptions
     // Kafka's tools accept settings without effect, so scripts that pass them get a warning, not an error.
     private ClientSettings ReadClientSettings(ClientKinds kinds)
     {
-        string[] files = ["command-config", "consumer.config", "producer.config"];
+        string[] files = ["command-config", "consumer.config", "producer.config", "admin.config"];
         string[] properties = ["command-property", "consumer-property", "producer-property"];
         var named = files.Where(Has).ToList();
         var settings = named.Count > 1 ? throw new ArgumentException($"--{named[0]} cannot be combined with --{named[1]}; use one file")
-            : new ClientSettings(ReadBootstrapServers(), named.Select(GetValue).FirstOrDefault(), properties.SelectMany(GetValues), kinds);
+            : new ClientSettings(ReadBootstrapServers(), named.Select(GetValue).FirstOrDefault(), properties.SelectMany(GetValues), kinds,
+                isServerFile: Has("add-controller"));
         if (settings.FindArgument("bootstrap.servers") is { } configured && configured != settings.Brokers)
         {
             ErrorOutput.Report($"bootstrap.servers={configured} has no effect: --bootstrap-server {settings.Brokers} overrides it");
@@ -196,13 +235,14 @@ internal sealed class ToolOptions
     /// <exception cref="ArgumentException">They are missing, or no host resolves, so retrying is pointless.</exception>
     private string ReadBootstrapServers()
     {
-        var text = GetRequired("bootstrap-server");
+        var option = Has(ControllerOption) ? GetAction(ServerOption, ControllerOption) : ServerOption;
+        var text = GetRequired(option);
         var hosts = text.Split(',').Select(
             broker => HostAndPort.TryParse(broker.Trim(), out var address) && address.Port > 0 && address.Host.Length > 0 ? address.Host
-            : throw new ArgumentException($"--bootstrap-server {broker}: expected HOST:PORT"));
+            : throw new ArgumentException($"--{option} {broker}: expected HOST:PORT"));
         return hosts.ToList().Exists(CanResolve)
             ? text
-            : throw new ArgumentException($"--bootstrap-server {text}: cannot resolve the host");
+            : throw new ArgumentException($"--{option} {text}: cannot resolve the host");
     }
 
     private static bool CanResolve(string host)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Output;
 
@@ -15,7 +16,7 @@ internal sealed class Table(params string[] columns)
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly List<object?[]> _rows = [];
 
-    /// <summary>Adds a row of strings, numbers, Booleans, lists of numbers, or null for missing values.</summary>
+    /// <summary>Adds a row of strings, numbers, sizes, Booleans, lists of numbers, or null for missing values.</summary>
     public void Add(params object?[] cells) => _rows.Add(cells);
 
     /// <summary>Prints the table.</summary>
@@ -54,12 +55,20 @@ internal sealed class Table(params string[] columns)
         }
     }
 
+    /// <inheritdoc cref="Print(string, Stream)"/>
+    public void Print(string? format, TextWriter output)
+    {
+        using var buffer = new MemoryStream();
+        Print(format, buffer);
+        output.Write(Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length));
+    }
+
     private string FormatTable()
     {
         var rows = _rows.Select(row => row.Select(FormatCell).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())])
             .ToList();
         var widths = columns.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
-        var isNumber = columns.Select((_, column) => _rows.Exists(cells => cells[column] is long or int or double)).ToArray();
+        var isNumber = columns.Select((_, column) => _rows.Exists(cells => cells[column] is long or int or double or ByteCount)).ToArray();
         var text = new StringBuilder();
         foreach (var row in rows)
         {
@@ -99,6 +108,9 @@ internal sealed class Table(params string[] columns)
                     break;
                 case string text:
                     json.WriteStringValue(text);
+                    break;
+                case ByteCount size:
+                    json.WriteNumberValue(size.Bytes);
                     break;
                 case double number:
                     json.WriteNumberValue(number);

@@ -19,6 +19,9 @@ internal static class Suggestions
         ("consume", "--until", "--to --end"), ("produce", "--format", "-K --key-separator"),
         ("produce", "--compression", "--compression-codec"),
         ("seek", "--to", "--to-offset --to-datetime --to-earliest --to-latest --offset"), ("trim", "--before", "--offset --to"),
+        ("reassign", "--file", "--reassignment-json-file"), ("reassign", "--to", "--broker-list"),
+        ("reassign", "--wait", "--verify --watch"),
+        ("elect", "--unclean", "--election-type"), ("", "--ignore-racks", "--disable-rack-aware"),
         ("", "--command-config", "-F --consumer.config --producer.config --config-file"), ("", "--brokers", "--broker-list --bootstrap"),
         ("", "-X", "--command-property --consumer-property --producer-property"),
     ];
@@ -27,6 +30,7 @@ internal static class Suggestions
     [
         ("list", "ls"), ("describe", "show info get"), ("create", "add new"), ("add", "create"), ("delete", "rm remove"),
         ("remove", "rm delete"), ("seek", "reset reset-offsets"), ("alter", "update alter-config"), ("trim", "trim-prefix delete-records"),
+        ("info", "status describe list metadata"), ("rebalance", "balance"), ("decommission", "drain unregister"), ("reassign", "move"),
     ];
 
     /// <summary>The option of a command that an unknown option stands for, or null.</summary>

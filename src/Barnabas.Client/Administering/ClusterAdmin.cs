@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
@@ -7,6 +8,7 @@ namespace Barnabas.Client.Administering;
 public sealed class ClusterAdmin
 {
     private const short FirstVersionWithFencedBrokers = 2;
+    private const sbyte ControllerEndpointType = 2;
 
     private readonly AdminCalls _calls;
 
@@ -19,16 +21,9 @@ public sealed class ClusterAdmin
         // cluster has no quorum, and its brokers report the active controller.
         var deadline = _calls.Begin(cancel);
         var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, deadline));
-        var reply = await _calls.SendAsync<DescribeClusterResponse>(
-            RequestTarget.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
-            "cluster", response => (response.ErrorCode, response.ErrorMessage), deadline)
-            .ConfigureAwait(false);
+        var reply = await SendDescribeClusterAsync(deadline).ConfigureAwait(false);
         var leader = await quorum.ConfigureAwait(false) is { } found ? QuorumRequests.GetPartition(found).LeaderId : reply.ControllerId;
-        return new ClusterInfo(
-            reply.ClusterId, leader < 0 ? null : leader,
-            [.. (reply.Brokers ?? []).Select(
-                broker => new BrokerInfo(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))
-                .OrderBy(broker => broker.Id)]);
+        return new ClusterInfo(reply.ClusterId, leader < 0 ? null : leader, GetNodes(reply));
     }
 
     /// <summary>Unregisters a decommissioned broker. Reassign its partitions first.</summary>
@@ -42,53 +37,89 @@ public sealed class ClusterAdmin
     }
 
     /// <summary>Lists the API versions that a broker supports, sorted by API key.</summary>
-    public async Task<IReadOnlyList<ServedApi>> ListApisAsync(int broker, CancellationToken cancel = default)
-    {
-        var reply = await _calls.SendAsync<ApiVersionsResponse>(
-            new RequestTarget.Node(broker), CreateApiVersionsRequest(), $"broker {broker}", response => (response.ErrorCode, null),
-            _calls.Begin(cancel)).ConfigureAwait(false);
-        return [.. (reply.ApiKeys ?? []).Select(api => new ServedApi(api.ApiKey, api.MinVersion, api.MaxVersion)).OrderBy(api => api.Key)];
-    }
+    public Task<IReadOnlyList<ServedApi>> ListApisAsync(int broker, CancellationToken cancel = default) =>
+        ListApisAsync((int?)broker, cancel);
 
     /// <summary>Lists the supported features and their finalized levels, sorted by name.</summary>
-    public async Task<IReadOnlyList<FeatureInfo>> ListFeaturesAsync(CancellationToken cancel = default)
-    {
-        var reply = await _calls.SendAsync<ApiVersionsResponse>(
-            RequestTarget.Any, CreateApiVersionsRequest(), "features", response => (response.ErrorCode, null),
-            _calls.Begin(cancel)).ConfigureAwait(false);
-        var finalized = (reply.FinalizedFeatures ?? []).ToLookup(feature => feature.Name, feature => (int)feature.MaxVersionLevel);
-        return [.. (reply.SupportedFeatures ?? []).Select(feature => new FeatureInfo(
-            feature.Name, finalized[feature.Name].FirstOrDefault(), feature.MinVersion, feature.MaxVersion))
-            .OrderBy(feature => feature.Name, StringComparer.Ordinal)];
-    }
+    public async Task<IReadOnlyList<FeatureInfo>> ListFeaturesAsync(CancellationToken cancel = default) =>
+        (await DescribeFeaturesAsync(null, cancel).ConfigureAwait(false)).Features;
 
     /// <summary>Changes the finalized level of a feature.</summary>
     /// <exception cref="BarnabasException">A node does not support the level, or <paramref name="change"/> does not permit the
     /// downgrade.</exception>
-    public async Task SetFeatureAsync(
-        string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default)
+    public Task SetFeatureAsync(string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default) =>
+        SetFeaturesAsync([(name, level, change)], validateOnly: false, cancel);
+
+    /// <summary>Lists the API versions of one broker, or of any for null.</summary>
+    internal async Task<IReadOnlyList<ServedApi>> ListApisAsync(int? broker, CancellationToken cancel)
+    {
+        var reply = await SendApiVersionsAsync(broker, $"broker {broker}", cancel).ConfigureAwait(false);
+        return [.. (reply.ApiKeys ?? []).Select(api => new ServedApi(api.ApiKey, api.MinVersion, api.MaxVersion)).OrderBy(api => api.Key)];
+    }
+
+    /// <summary>Returns the features as one broker knows them, or any broker for null, and the epoch of the finalized levels.</summary>
+    internal async Task<(IReadOnlyList<FeatureInfo> Features, long Epoch)> DescribeFeaturesAsync(int? broker, CancellationToken cancel)
+    {
+        var reply = await SendApiVersionsAsync(broker, "features", cancel).ConfigureAwait(false);
+        var finalized = (reply.FinalizedFeatures ?? []).ToLookup(feature => feature.Name, feature => (int)feature.MaxVersionLevel);
+        return ([.. (reply.SupportedFeatures ?? []).Select(feature => new FeatureInfo(
+            feature.Name, finalized[feature.Name].FirstOrDefault(), feature.MinVersion, feature.MaxVersion))
+            .OrderBy(feature => feature.Name, StringComparer.Ordinal)], reply.FinalizedFeaturesEpoch);
+    }
+
+    /// <summary>Changes several finalized levels with one request, or only lets the controller validate the change.</summary>
+    internal async Task SetFeaturesAsync(
+        IReadOnlyList<(string Name, int Level, FeatureChange Change)> updates, bool validateOnly, CancellationToken cancel)
     {
         // Version 0 has no upgrade type. Its AllowDowngrade flag permits a safe downgrade.
         UpdateFeaturesRequest CreateRequest(short version) => new()
         {
-            TimeoutMs = _calls.BrokerTimeoutMs,
-            FeatureUpdates =
-            [
-                version == 0 && change == FeatureChange.SafeDowngrade
-                    ? new() { Feature = name, MaxVersionLevel = (short)level, AllowDowngrade = true }
-                    : new() { Feature = name, MaxVersionLevel = (short)level, UpgradeType = (sbyte)change },
-            ],
+            TimeoutMs = _calls.BrokerTimeoutMs, ValidateOnly = validateOnly,
+            FeatureUpdates = [.. updates.Select(UpdateFeaturesRequest.FeatureUpdateKey (each) =>
+                version == 0 && each.Change == FeatureChange.SafeDowngrade
+                    ? new() { Feature = each.Name, MaxVersionLevel = (short)each.Level, AllowDowngrade = true }
+                    : new() { Feature = each.Name, MaxVersionLevel = (short)each.Level, UpgradeType = (sbyte)each.Change })],
         };
 
         var reply = await _calls.SendAsync<UpdateFeaturesResponse>(
-            RequestTarget.AnyWithoutHedging, CreateRequest, name, response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, CreateRequest, string.Join(", ", updates.Select(each => each.Name)),
+            response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        foreach (var result in reply.Results ?? [])
-        {
-            AdminFailureCollector.ThrowIf(name, result.ErrorCode, result.ErrorMessage);
-        }
+        var failures = new AdminFailureCollector();
+        reply.Results?.ForEach(result => failures.Check(result.Feature, result.ErrorCode, result.ErrorMessage));
+        failures.ThrowIfAny();
     }
 
-    private static ApiVersionsRequest CreateApiVersionsRequest() => new() { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" };
+    /// <summary>Returns the cluster ID and the brokers without the active controller, so it works while there is none.</summary>
+    internal async Task<ClusterInfo> DescribeBrokersAsync(CancellationToken cancel)
+    {
+        var reply = await SendDescribeClusterAsync(_calls.Begin(cancel)).ConfigureAwait(false);
+        return new ClusterInfo(reply.ClusterId, null, GetNodes(reply));
+    }
+
+    /// <summary>Returns the cluster ID and the controllers. The client's bootstrap servers must be controllers.</summary>
+    internal async Task<ClusterInfo> DescribeControllersAsync(CancellationToken cancel)
+    {
+        // A controller that knows no leader yet is asked again.
+        var reply = await _calls.SendAsync<DescribeClusterResponse>(
+            RequestTarget.Any, new DescribeClusterRequest { EndpointType = ControllerEndpointType }, "controllers",
+            response => response is { ErrorCode: ErrorCode.None, ControllerId: < 0 } ? (ErrorCode.LeaderNotAvailable, null)
+                : (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel)).ConfigureAwait(false);
+        return new ClusterInfo(reply.ClusterId, reply.ControllerId, GetNodes(reply));
+    }
+
+    private Task<DescribeClusterResponse> SendDescribeClusterAsync(Deadline deadline) => _calls.SendAsync<DescribeClusterResponse>(
+        RequestTarget.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
+        "cluster", response => (response.ErrorCode, response.ErrorMessage), deadline);
+
+    private static BrokerInfo[] GetNodes(DescribeClusterResponse response) =>
+        [.. (response.Brokers ?? []).Select(node => new BrokerInfo(node.BrokerId, node.Host, node.Port, node.Rack, node.IsFenced))
+            .OrderBy(node => node.Id)];
+
+    private Task<ApiVersionsResponse> SendApiVersionsAsync(int? broker, string item, CancellationToken cancel) =>
+        _calls.SendAsync<ApiVersionsResponse>(
+            broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any,
+            new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" }, item,
+            response => (response.ErrorCode, null), _calls.Begin(cancel));
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
@@ -7,7 +8,6 @@ namespace Barnabas.Client.Administering;
 /// <summary>Manages the configuration of topics, brokers and groups. Immutable.</summary>
 public sealed class ConfigAdmin
 {
-    private const sbyte Set = 0, Delete = 1;
     private readonly AdminCalls _calls;
 
     internal ConfigAdmin(AdminCalls calls) => _calls = calls;
@@ -39,8 +39,15 @@ public sealed class ConfigAdmin
         SetAsync(resource, values, validateOnly: false, cancel);
 
     /// <summary>Changes the given keys, or only lets the controller validate the change.</summary>
-    internal async Task SetAsync(
-        ConfigResource resource, IReadOnlyDictionary<string, string?> values, bool validateOnly, CancellationToken cancel)
+    internal Task SetAsync(
+        ConfigResource resource, IReadOnlyDictionary<string, string?> values, bool validateOnly, CancellationToken cancel) => AlterAsync(
+        resource, values.Select(pair => (pair.Key, pair.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, pair.Value)),
+        validateOnly, cancel);
+
+    /// <summary>Applies one operation to each of the given keys.</summary>
+    internal async Task AlterAsync(
+        ConfigResource resource, IEnumerable<(string Key, ConfigOperation Operation, string? Value)> changes, bool validateOnly,
+        CancellationToken cancel)
     {
         var request = new IncrementalAlterConfigsRequest
         {
@@ -50,9 +57,9 @@ public sealed class ConfigAdmin
                 new()
                 {
                     ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
-                    Configs = [.. values.Select(pair => new IncrementalAlterConfigsRequest.AlterableConfig
+                    Configs = [.. changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
                     {
-                        Name = pair.Key, Value = pair.Value, ConfigOperation = pair.Value is null ? Delete : Set,
+                        Name = change.Key, Value = change.Value, ConfigOperation = (sbyte)change.Operation,
                     })],
                 },
             ],
@@ -62,6 +69,26 @@ public sealed class ConfigAdmin
             response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage),
             _calls.Begin(cancel))
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Returns some keys of many topics with one request. It omits topics that do not exist, or whose configuration the principal may not
+    /// describe.
+    /// </summary>
+    internal async Task<Dictionary<(string Topic, string Key), string>> GetTopicValuesAsync(
+        IEnumerable<string> topics, string[] keys, CancellationToken cancel)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [.. topics.Distinct().Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = (sbyte)ConfigKind.Topic, ResourceName = topic, ConfigurationKeys = [.. keys],
+            })],
+        };
+        var reply = await _calls.SendAsync<DescribeConfigsResponse>(RequestTarget.Any, request, _ => ErrorCode.None, _calls.Begin(cancel))
+            .ConfigureAwait(false);
+        return reply.Results.SelectMany(topic => topic.Configs ?? [], (topic, config) => (topic.ResourceName, config.Name, config.Value))
+            .ToDictionary(each => (each.ResourceName, each.Name), each => each.Value ?? "");
     }
 
     /// <summary>

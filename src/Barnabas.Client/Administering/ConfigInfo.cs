@@ -53,6 +53,19 @@ public enum ConfigSource : sbyte
     Group = 8,
 }
 
+/// <summary>A change of one key. The values are those of the Kafka protocol.</summary>
+internal enum ConfigOperation : sbyte
+{
+    Set = 0,
+    Delete = 1,
+
+    /// <summary>Adds items to a list.</summary>
+    Append = 2,
+
+    /// <summary>Removes items from a list.</summary>
+    Subtract = 3,
+}
+
 /// <summary>Identifies a configurable resource.</summary>
 /// <param name="Kind">The resource type.</param>
 /// <param name="Name">The resource name, or an empty string for the cluster-wide broker default.</param>

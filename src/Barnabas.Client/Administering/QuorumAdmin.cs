@@ -13,13 +13,8 @@ public sealed class QuorumAdmin
 
     /// <summary>Returns the quorum's leader, its voters and observers, and their replication progress.</summary>
     /// <exception cref="BarnabasException">The cluster does not use KRaft.</exception>
-    public async Task<QuorumInfo> DescribeAsync(CancellationToken cancel = default)
-    {
-        var quorum = QuorumRequests.GetPartition(await QuorumRequests.DescribeAsync(_calls, _calls.Begin(cancel)).ConfigureAwait(false));
-        return new QuorumInfo(
-            quorum.LeaderId < 0 ? null : quorum.LeaderId, quorum.LeaderEpoch, quorum.HighWatermark,
-            [.. quorum.CurrentVoters.Select(ToNode)], [.. quorum.Observers.Select(ToNode)]);
-    }
+    public async Task<QuorumInfo> DescribeAsync(CancellationToken cancel = default) =>
+        ToInfo(await QuorumRequests.DescribeAsync(_calls, _calls.Begin(cancel)).ConfigureAwait(false));
 
     /// <summary>Promotes a controller that is already an observer to a voter. Requires Kafka 3.9 or later.</summary>
     /// <param name="id">The node ID.</param>
@@ -32,7 +27,7 @@ public sealed class QuorumAdmin
     {
         var request = new AddRaftVoterRequest
         {
-            TimeoutMs = _calls.BrokerTimeoutMs, VoterId = id, VoterDirectoryId = directoryId,
+            ClusterId = null, TimeoutMs = _calls.BrokerTimeoutMs, VoterId = id, VoterDirectoryId = directoryId,
             Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
             {
                 Name = endpoint.Listener, Host = endpoint.Host, Port = (ushort)endpoint.Port,
@@ -51,7 +46,7 @@ public sealed class QuorumAdmin
     /// <exception cref="AdminException">The quorum rejects the change.</exception>
     public async Task RemoveVoterAsync(int id, Uuid directoryId, CancellationToken cancel = default)
     {
-        var request = new RemoveRaftVoterRequest { VoterId = id, VoterDirectoryId = directoryId };
+        var request = new RemoveRaftVoterRequest { ClusterId = null, VoterId = id, VoterDirectoryId = directoryId };
         var reply = await _calls.SendAsync<RemoveRaftVoterResponse>(
             RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage),
             _calls.Begin(cancel))
@@ -66,6 +61,18 @@ public sealed class QuorumAdmin
             RequestTarget.AnyWithoutHedging, new UnregisterControllerRequest { ControllerId = id }, $"controller {id}",
             response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
+    }
+
+    internal static QuorumInfo ToInfo(DescribeQuorumResponse response)
+    {
+        var quorum = QuorumRequests.GetPartition(response);
+        return new QuorumInfo(
+            quorum.LeaderId < 0 ? null : quorum.LeaderId, quorum.LeaderEpoch, quorum.HighWatermark,
+            [.. quorum.CurrentVoters.Select(ToNode)], [.. quorum.Observers.Select(ToNode)])
+        {
+            Endpoints = (response.Nodes ?? []).SelectMany(node => node.Listeners, (node, listener) => (node.NodeId, listener))
+                .ToLookup(each => each.NodeId, each => new ControllerEndpoint(each.listener.Name, each.listener.Host, each.listener.Port)),
+        };
     }
 
     private static QuorumNode ToNode(DescribeQuorumResponse.ReplicaState node) => new(

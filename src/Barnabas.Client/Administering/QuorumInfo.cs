@@ -9,7 +9,29 @@ namespace Barnabas.Client.Administering;
 /// <param name="Voters">The controllers that vote.</param>
 /// <param name="Observers">The brokers, and the controllers that do not vote.</param>
 public sealed record QuorumInfo(
-    int? Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumNode> Voters, IReadOnlyList<QuorumNode> Observers);
+    int? Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumNode> Voters, IReadOnlyList<QuorumNode> Observers)
+{
+    // A running node fetches the metadata log twice a second.
+    private static readonly TimeSpan MaxFetchAge = TimeSpan.FromSeconds(3);
+
+    /// <summary>The listeners of the voters, by node ID.</summary>
+    internal ILookup<int, ControllerEndpoint> Endpoints { get; init; } = Array.Empty<ControllerEndpoint>().ToLookup(_ => 0);
+
+    /// <summary>Whether <c>controller.quorum.voters</c> fixes the voters, which then have no directory IDs.</summary>
+    internal bool IsStatic => Voters.All(voter => voter.DirectoryId == Uuid.Zero);
+
+    /// <summary>Returns the time since a node's last fetch, or null if the leader has not heard from the node.</summary>
+    /// <remarks>All times are from the leader's clock, and the leader's own entry has its current time.</remarks>
+    internal TimeSpan? GetFetchAge(QuorumNode node) => Voters.Concat(Observers).Max(each => each.LastFetched) - node.LastFetched;
+
+    /// <summary>Returns whether a node is the leader, or has recently fetched from the leader.</summary>
+    internal bool IsAvailable(QuorumNode node) => IsLeader(node) || GetFetchAge(node) <= MaxFetchAge;
+
+    internal bool IsLeader(QuorumNode node) => node.Id == Leader && Voters.Contains(node);
+
+    /// <summary>Returns the number of metadata records that a node lacks. A node whose log end is unknown lacks all.</summary>
+    internal long GetLag(QuorumNode node) => (Voters.FirstOrDefault(IsLeader)?.LogEnd ?? HighWatermark) - node.LogEnd;
+}
 
 /// <summary>A replica of the metadata log.</summary>
 /// <param name="Id">The node ID.</param>
@@ -23,4 +45,8 @@ public sealed record QuorumNode(int Id, Uuid DirectoryId, long LogEnd, DateTimeO
 /// <param name="Listener">The listener name, such as <c>CONTROLLER</c>.</param>
 /// <param name="Host">The host name or IP address.</param>
 /// <param name="Port">The port.</param>
-public sealed record ControllerEndpoint(string Listener, string Host, int Port);
+public sealed record ControllerEndpoint(string Listener, string Host, int Port)
+{
+    /// <summary>The listener as <c>NAME://HOST:PORT</c>.</summary>
+    internal string Url => $"{Listener}://{(Host.Contains(':') ? $"[{Host}]" : Host)}:{Port}";
+}

@@ -58,40 +58,15 @@ public sealed class ReplicaAdmin
     /// in progress.
     /// </summary>
     /// <exception cref="AdminException">Some reassignments were rejected.</exception>
-    public async Task ReassignAsync(IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, CancellationToken cancel = default)
-    {
-        var request = new AlterPartitionReassignmentsRequest
-        {
-            TimeoutMs = _calls.BrokerTimeoutMs,
-            Topics = [.. replicas.GroupBy(each => each.Key.Topic).Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
-            {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(each => new AlterPartitionReassignmentsRequest.ReassignablePartition
-                {
-                    PartitionIndex = each.Key.Partition, Replicas = each.Value is null ? null : [.. each.Value],
-                })],
-            })],
-        };
-        var reply = await _calls.SendAsync<AlterPartitionReassignmentsResponse>(
-            RequestTarget.AnyWithoutHedging, request, "reassignments", response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel))
-            .ConfigureAwait(false);
-        var failures = new AdminFailureCollector();
-        foreach (var topic in reply.Responses)
-        {
-            topic.Partitions.ForEach(
-                each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode, each.ErrorMessage));
-        }
-
-        failures.ThrowIfAny();
-    }
+    public Task ReassignAsync(IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, CancellationToken cancel = default) =>
+        ReassignAsync(replicas, mayChangeFactor: true, cancel);
 
     /// <summary>Moves the leadership of each partition to its preferred replica, which must be in the ISR.</summary>
     /// <param name="partitions">The partitions, or null for all partitions.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The election failed for some partitions.</exception>
     public Task ElectPreferredLeadersAsync(IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancel = default) =>
-        ElectAsync(0, partitions, cancel);
+        ElectAsync(isUnclean: false, partitions, cancel);
 
     /// <summary>
     /// Elects a leader for partitions that have none, even from outside the ISR. Records that the new leader lacks are lost.
@@ -100,29 +75,14 @@ public sealed class ReplicaAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The election failed for some partitions.</exception>
     public Task ElectUncleanLeadersAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
-        ElectAsync(1, partitions, cancel);
+        ElectAsync(isUnclean: true, partitions, cancel);
 
     /// <summary>Lists the log directories of all live brokers, with their replicas.</summary>
     /// <exception cref="AdminException">Some brokers did not return their directories.</exception>
     public async Task<IReadOnlyList<LogDirInfo>> ListLogDirsAsync(CancellationToken cancel = default)
     {
         var deadline = _calls.Begin(cancel);
-        var brokers = await _calls.GetBrokerIdsAsync(deadline).ConfigureAwait(false);
-        var dirs = await AdminCalls.ForEachAsync(brokers, async broker =>
-        {
-            var reply = await _calls.SendAsync<DescribeLogDirsResponse>(
-                new RequestTarget.Node(broker), new DescribeLogDirsRequest { Topics = null }, $"broker {broker}",
-                response => (response.ErrorCode, null), deadline)
-                .ConfigureAwait(false);
-            return reply.Results.Select(dir => new LogDirInfo(
-                broker, dir.LogDir, dir.TotalBytes < 0 ? null : dir.TotalBytes, dir.UsableBytes < 0 ? null : dir.UsableBytes,
-                dir.ErrorCode != ErrorCode.None,
-                [.. dir.Topics.SelectMany(topic => topic.Partitions.Select(partition => new ReplicaInfo(
-                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag,
-                    partition.IsFutureKey)))
-                    .OrderBy(replica => replica.Partition)]));
-        }).ConfigureAwait(false);
-        return [.. dirs.SelectMany(found => found)];
+        return await ListLogDirsAsync(await _calls.GetBrokerIdsAsync(deadline).ConfigureAwait(false), null, deadline).ConfigureAwait(false);
     }
 
     /// <summary>Starts moving replicas to another log directory of the same broker.</summary>
@@ -158,17 +118,48 @@ public sealed class ReplicaAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>In a ZooKeeper cluster, a broker reports NOT_CONTROLLER for each partition instead of at the top level.</summary>
-    private static ErrorCode GetError(ElectLeadersResponse response) =>
-        response.ReplicaElectionResults is [{ PartitionResult: [{ ErrorCode: ErrorCode.NotController }, ..] }, ..]
-            ? ErrorCode.NotController
-            : response.ErrorCode;
+    /// <summary>Lists the log directories of some brokers, with the replicas of some partitions, or of all for null.</summary>
+    internal Task<IReadOnlyList<LogDirInfo>> ListLogDirsAsync(
+        IEnumerable<int> brokers, IEnumerable<TopicPartition>? partitions, CancellationToken cancellationToken) =>
+        ListLogDirsAsync(brokers, partitions, _calls.Begin(cancellationToken));
 
-    private async Task ElectAsync(sbyte electionType, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellationToken)
+    /// <summary>Starts or cancels reassignments, and optionally lets the controller reject a change of the replication factor.</summary>
+    internal async Task ReassignAsync(
+        IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, bool mayChangeFactor, CancellationToken cancel)
+    {
+        var request = new AlterPartitionReassignmentsRequest
+        {
+            TimeoutMs = _calls.BrokerTimeoutMs, AllowReplicationFactorChange = mayChangeFactor,
+            Topics = [.. replicas.GroupBy(each => each.Key.Topic).Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
+            {
+                Name = topic.Key,
+                Partitions = [.. topic.Select(each => new AlterPartitionReassignmentsRequest.ReassignablePartition
+                {
+                    PartitionIndex = each.Key.Partition, Replicas = each.Value is null ? null : [.. each.Value],
+                })],
+            })],
+        };
+        var reply = await _calls.SendAsync<AlterPartitionReassignmentsResponse>(
+            RequestTarget.AnyWithoutHedging, request, "reassignments", response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel))
+            .ConfigureAwait(false);
+        var failures = new AdminFailureCollector();
+        foreach (var topic in reply.Responses)
+        {
+            topic.Partitions.ForEach(
+                each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode, each.ErrorMessage));
+        }
+
+        failures.ThrowIfAny();
+    }
+
+    /// <summary>Runs an election, and returns the result for each partition instead of throwing.</summary>
+    internal async Task<IReadOnlyList<(TopicPartition Partition, ErrorCode Error, string? Message)>> TryElectAsync(
+        bool isUnclean, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellationToken)
     {
         var request = new ElectLeadersRequest
         {
-            ElectionType = electionType, TimeoutMs = _calls.BrokerTimeoutMs,
+            ElectionType = (sbyte)(isUnclean ? 1 : 0), TimeoutMs = _calls.BrokerTimeoutMs,
             TopicPartitions = partitions is null ? null : [.. partitions.GroupBy(partition => partition.Topic).Select(topic =>
                 new ElectLeadersRequest.TopicPartitionsData
                 {
@@ -178,16 +169,52 @@ public sealed class ReplicaAdmin
         var reply = await _calls.SendAsync<ElectLeadersResponse>(
             RequestTarget.AnyWithoutHedging, request, "election", response => (GetError(response), null), _calls.Begin(cancellationToken))
             .ConfigureAwait(false);
+        return [.. reply.ReplicaElectionResults.SelectMany(
+            topic => topic.PartitionResult,
+            (topic, each) => (new TopicPartition(topic.Topic, each.PartitionId), each.ErrorCode, each.ErrorMessage))];
+    }
+
+    /// <summary>In a ZooKeeper cluster, a broker reports NOT_CONTROLLER for each partition instead of at the top level.</summary>
+    private static ErrorCode GetError(ElectLeadersResponse response) =>
+        response.ReplicaElectionResults is [{ PartitionResult: [{ ErrorCode: ErrorCode.NotController }, ..] }, ..]
+            ? ErrorCode.NotController
+            : response.ErrorCode;
+
+    private async Task ElectAsync(bool isUnclean, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellationToken)
+    {
         var failures = new AdminFailureCollector();
-        foreach (var topic in reply.ReplicaElectionResults)
+        foreach (var (partition, error, message) in await TryElectAsync(isUnclean, partitions, cancellationToken).ConfigureAwait(false))
         {
-            foreach (var each in topic.PartitionResult.Where(each => each.ErrorCode != ErrorCode.ElectionNotNeeded))
-            {
-                failures.Check($"{new TopicPartition(topic.Topic, each.PartitionId)}", each.ErrorCode, each.ErrorMessage);
-            }
+            failures.Check($"{partition}", error == ErrorCode.ElectionNotNeeded ? ErrorCode.None : error, message);
         }
 
         failures.ThrowIfAny();
+    }
+
+    private async Task<IReadOnlyList<LogDirInfo>> ListLogDirsAsync(
+        IEnumerable<int> brokers, IEnumerable<TopicPartition>? partitions, Deadline deadline)
+    {
+        var request = new DescribeLogDirsRequest
+        {
+            Topics = partitions?.GroupBy(partition => partition.Topic).Select(topic => new DescribeLogDirsRequest.DescribableLogDirTopic
+            {
+                Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)],
+            }).ToList(),
+        };
+        var dirs = await AdminCalls.ForEachAsync(brokers, async broker =>
+        {
+            var reply = await _calls.SendAsync<DescribeLogDirsResponse>(
+                new RequestTarget.Node(broker), request, $"broker {broker}", response => (response.ErrorCode, null), deadline)
+                .ConfigureAwait(false);
+            return reply.Results.Select(dir => new LogDirInfo(
+                broker, dir.LogDir, dir.TotalBytes < 0 ? null : dir.TotalBytes, dir.UsableBytes < 0 ? null : dir.UsableBytes,
+                dir.ErrorCode != ErrorCode.None,
+                [.. dir.Topics.SelectMany(topic => topic.Partitions.Select(partition => new ReplicaInfo(
+                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag,
+                    partition.IsFutureKey)))
+                    .OrderBy(replica => replica.Partition)]) { IsCordoned = dir.IsCordoned });
+        }).ConfigureAwait(false);
+        return [.. dirs.SelectMany(found => found)];
     }
 
     /// <summary>The former name of <see cref="GetEligibleLeadersAsync"/>.</summary>

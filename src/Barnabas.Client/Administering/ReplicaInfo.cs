@@ -18,7 +18,11 @@ public sealed record Reassignment(
 /// <param name="IsFailed">Whether the directory is offline, in which case no replicas are listed.</param>
 /// <param name="Replicas">The replicas in the directory.</param>
 public sealed record LogDirInfo(
-    int Broker, string Path, long? TotalBytes, long? UsableBytes, bool IsFailed, IReadOnlyList<ReplicaInfo> Replicas);
+    int Broker, string Path, long? TotalBytes, long? UsableBytes, bool IsFailed, IReadOnlyList<ReplicaInfo> Replicas)
+{
+    /// <summary>Whether <c>cordoned.log.dirs</c> excludes the directory from receiving replicas.</summary>
+    internal bool IsCordoned { get; init; }
+}
 
 /// <summary>A replica in a log directory.</summary>
 /// <param name="Partition">The partition.</param>

@@ -146,7 +146,7 @@ public sealed class TopicAdmin
             config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
     };
 
-    private static TopicInfo ToInfo(MetadataResponse.MetadataResponseTopic topic) => new(
+    internal static TopicInfo ToInfo(MetadataResponse.MetadataResponseTopic topic) => new(
         topic.Name!, topic.TopicId, topic.IsInternal,
         [.. (topic.Partitions ?? []).OrderBy(partition => partition.PartitionIndex).Select(partition => new PartitionInfo(
             partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch,

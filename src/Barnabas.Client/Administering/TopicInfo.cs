@@ -8,7 +8,12 @@ namespace Barnabas.Client.Administering;
 /// <param name="Id">The topic ID, which changes when the topic is deleted and recreated.</param>
 /// <param name="IsInternal">Whether the topic is internal, such as <c>__consumer_offsets</c>.</param>
 /// <param name="Partitions">The partitions, sorted by number.</param>
-public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyList<PartitionInfo> Partitions);
+public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyList<PartitionInfo> Partitions)
+{
+    /// <summary>Returns the partitions that have a leader. Requests for the other partitions would fail.</summary>
+    internal TopicPartition[] GetPartitionsWithLeader() =>
+        [.. Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(Name, partition.Partition))];
+}
 
 /// <summary>A description of a partition.</summary>
 /// <param name="Partition">The zero-based partition number.</param>

@@ -55,8 +55,7 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         {
             dependencies.Report(
                 $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
-                + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
-                + $"--topic {name.Topic} --partition {name.Partition}'");
+                + $"If its records are lost, run 'barnabas cluster elect {name.Topic} --partition {name.Partition} --unclean'");
         }
     }
 }

@@ -1,18 +1,20 @@
+using Barnabas.Protocol;
+
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>A level of the <c>metadata.version</c> feature, which determines the record versions that may be written.</summary>
 public readonly record struct MetadataVersion(short Level)
 {
-    public const string FeatureName = "metadata.version";
+    public const string FeatureName = MetadataLevels.FeatureName;
 
     /// <summary>3.3-IV3, the lowest that Kafka 4.4 supports.</summary>
-    public static readonly MetadataVersion Lowest = new(7);
+    public static readonly MetadataVersion Lowest = new(MetadataLevels.Lowest);
 
     /// <summary>4.4-IV2, the highest that is stable in Kafka 4.4.</summary>
     public static readonly MetadataVersion Highest = new(33);
 
     /// <summary>4.3-IV0, the version of new clusters, so that Kafka 4.3 can open their directories.</summary>
-    public static readonly MetadataVersion NewClusterDefault = new(30);
+    public static readonly MetadataVersion NewClusterDefault = new(MetadataLevels.NewClusterDefault);
 
     /// <summary>Whether metadata transactions are supported (3.6-IV1).</summary>
     public bool HasTransactions => Level >= 13;
@@ -46,13 +48,5 @@ public readonly record struct MetadataVersion(short Level)
     public short RegisterBrokerRecordVersion => (short)(Level >= 30 ? 4 : HasDirectories ? 3 : Level >= 8 ? 2 : 1);
 
     /// <summary>Returns the release name that Kafka's tools use, or the number if the level is unknown.</summary>
-    public override string ToString() =>
-        Level >= 7 && Level - 7 < Names.Length ? Names[Level - 7] : Level.ToString(System.Globalization.CultureInfo.InvariantCulture);
-
-    private static readonly string[] Names =
-    [
-        "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3",
-        "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0",
-        "4.4-IV0", "4.4-IV1", "4.4-IV2",
-    ];
+    public override string ToString() => MetadataLevels.GetName(Level);
 }

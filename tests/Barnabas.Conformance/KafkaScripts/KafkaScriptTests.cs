@@ -16,6 +16,7 @@ public sealed class KafkaScriptTests
     [InlineData("acls")]
     [InlineData("users")]
     [InlineData("tokens")]
+    [InlineData("cluster")]
     public void Output_matches_Kafkas_tools(string name)
     {
         var transcript = new Transcript(name);
@@ -73,6 +74,7 @@ public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<Kafka
     [InlineData("acls")]
     [InlineData("users")]
     [InlineData("tokens")]
+    [InlineData("cluster")]
     public void Kafkas_tools_match_the_transcripts(string name)
     {
         var transcript = new Transcript(name);

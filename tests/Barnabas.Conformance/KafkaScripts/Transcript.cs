@@ -8,8 +8,9 @@ namespace Barnabas.Conformance.KafkaScripts;
 /// <summary>
 /// A file of command lines with the output of Kafka's tools. <c>&lt;</c> marks a line of input, <c>$</c> a call, <c>|</c> a line of
 /// standard output, and <c>exit</c> a nonzero exit code. <c>&amp;</c> starts a group member in the background, <c>%</c> lists broker
-/// settings, and <c>=</c> writes a properties file to DIR. <c>any order</c> after a call sorts its output. HMAC in a call stands for the
-/// HMAC of the latest delegation token. Immutable.
+/// settings, and <c>+</c> starts another broker. <c>=</c> writes a properties file to DIR, and <c>:</c> a file of one line.
+/// <c>any order</c> after a call sorts its output. In a call, HMAC stands for the HMAC of the latest delegation token, and CONFIG for the
+/// broker's properties file. Immutable.
 /// </summary>
 internal sealed partial class Transcript
 {
@@ -28,10 +29,10 @@ internal sealed partial class Transcript
     public string Play(Func<string, string, string[], CommandResult> run)
     {
         using var folder = new TemporaryFolder();
-        using var broker =
-            BrokerProcess.Start(lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
-            .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]));
-        var members = new List<ChildProcess>();
+        var settings = lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
+            .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
+        using var broker = BrokerProcess.Start(settings);
+        var members = new List<IDisposable>();
         var (text, input, key) = (new StringBuilder(), new StringBuilder(), "");
         try
         {
@@ -46,6 +47,17 @@ internal sealed partial class Transcript
                 {
                     members.Add(Join(broker, line[2..].Split(' ')));
                 }
+                else if (line.StartsWith("+ ", StringComparison.Ordinal))
+                {
+                    members.Add(BrokerProcess.Join(broker, int.Parse(line[2..]), changes: settings));
+                    Polling.Until(() =>
+                        Command.Run(Checkout.Program, ["cluster", "info", "-o", "jsonl", "--brokers", broker.Bootstrap]).Text
+                        .Contains($"\"node\":{line[2..]},\"roles\":\"broker\",\"state\":\"up\"", StringComparison.Ordinal));
+                }
+                else if (line.Split(' ', 3) is [":", var name, var content])
+                {
+                    File.WriteAllText(folder.At(name), content);
+                }
                 else if (line.StartsWith("= ", StringComparison.Ordinal))
                 {
                     var words = Words(line[2..].Replace("DIR", folder.Path, StringComparison.Ordinal)).ToArray();
@@ -56,11 +68,15 @@ internal sealed partial class Transcript
                     var call = line.Replace(AnyOrder, "", StringComparison.Ordinal);
                     string[] words =
                         [.. Words(call[2..]).Select(word => word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
+                        .Replace("localhost:9093", broker.BootstrapController, StringComparison.Ordinal)
+                        .Replace("CONFIG", broker.PropertiesFile, StringComparison.Ordinal)
                         .Replace("DIR", folder.Path, StringComparison.Ordinal).Replace("HMAC", key, StringComparison.Ordinal))];
                     var result = run(words[0], $"{input}", words[1..]);
                     key = Hmacs().Match(result.Text) is { Success: true } match ? match.Value : key;
                     input.Clear();
                     var output = Normalize(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal)
+                        .Replace(broker.BootstrapController, "localhost:9093", StringComparison.Ordinal)
+                        .Replace(broker.DataFolder, "DATA", StringComparison.Ordinal)
                         .Replace(folder.Path, "DIR", StringComparison.Ordinal));
                     foreach (var outputLine in call == line ? output : output.Order(StringComparer.Ordinal))
                     {
@@ -105,6 +121,7 @@ internal sealed partial class Transcript
         text = Versions().Replace(text, "VERSION");
         text = Usable().Replace(text, "");
         text = Blanks().Replace(text, " ").Replace(" \t", "\t", StringComparison.Ordinal);
+        text = Positions().Replace(text, "N");
         text = Configs().Replace(text, configs => string.Join(',', configs.Value.Split(',').Order(StringComparer.Ordinal)));
 
         // Drop Kafka's deprecation notices, which it prints among the records, and the APIs that only its tools know.
@@ -145,6 +162,11 @@ internal sealed partial class Transcript
 
     [GeneratedRegex(@"\A4\.\d+\.\d+.*")]
     private static partial Regex Versions();
+
+    // Ports, the offsets and times of the metadata log, and the highest metadata.version, whose name Kafka 4.3 does not know.
+    [GeneratedRegex(@"(?<=127\.0\.0\.1 |Epoch: |HighWatermark: )\d+|(?<=\t)\d+(?=( ms ago)?\t.*Leader\t)"
+        + @"|(?<=-IV\d SupportedMaxVersion: )(UNKNOWN )?\S+")]
+    private static partial Regex Positions();
 
     // The usable version depends on the client, not on the broker.
     [GeneratedRegex(@" \[usable: \d+\]")]

@@ -30,27 +30,39 @@ public sealed partial class ClusterPageTests : IDisposable
         Assert.Equal(3, Directory.GetDirectories(_runner.At("data"), "greetings-0", SearchOption.AllDirectories).Length);
     }
 
-    [BrokerFact(Need.Linux, Need.Program, Need.Kafka)]
-    public void Kafka_tool_reassigns_partitions_across_three_hosts()
+    [BrokerFact(Need.Linux, Need.Program)]
+    public void Operator_commands_rebalance_and_shrink_a_cluster_of_three_hosts()
     {
-        StartCluster(isStatic: false);
+        var nodes = StartCluster(isStatic: false);
         CreateTopic("orders", "1,1,1");
-        _runner.Write("topics.json", Snippets.With("docs/operate/brokers.md", "\"topics\""));
-        using var tools = new KafkaTools();
-        var commands = Snippets.Commands(Snippets.With("docs/operate/brokers.md", "kafka-reassign-partitions"));
-        _runner.Write("plan.json", Run(commands[0]).TrimEnd().Split('\n')[^1]);
-        Run(commands[1]);
-        var verified = Polling.Retry(() => Run(commands[2]), text => text.Contains("in progress", StringComparison.Ordinal));
-        Assert.Equal(3, verified.Split("is completed").Length - 1);
-        Assert.All(["data-2", "data-3"], data => Assert.Single(Directory.GetDirectories(_runner.At(data), "orders-*")));
-        Assert.Equal("hello\n", _runner.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
+        string Adapt(string command) => $"{MapHosts(command.Split('#')[0])} {AsAdmin} 2>&1";
+        string Run(string block) => string.Concat(Snippets.Commands(block)
+            .Select(command => Polling.Retry(() => _runner.TryRun(Adapt(command)), result => result.ExitCode != 0).Succeeded().Text));
+        void WaitForVoters(string count) =>
+            Polling.Until(() => Run(Snippets.Under("docs/operate/controller-quorum.md", "Show the quorum")[0])
+            .Contains($"{count} voters available", StringComparison.Ordinal));
 
-        string Run(string command)
-        {
-            var words = $"{_runner.Adapt(command.Replace("localhost", "127.0.0.1"))} {AsAdmin}".Split(' ');
-            var arguments = words[1..].Select(word => word.EndsWith(".json", StringComparison.Ordinal) ? _runner.At(word) : word);
-            return tools.Run(words[0]["kafka-".Length..^".sh".Length], [.. arguments]);
-        }
+        WaitForVoters("3 of 3");
+        Assert.Contains("broker,controller", Run(Snippets.With("docs/operate/brokers.md", "cluster info")));
+        Assert.Contains("cannot be lowered again", Run(Snippets.With("docs/operate/upgrades.md", "cluster features")));
+        _runner.Write("plan.json", Snippets.In("docs/operate/reassign.md", "json"));
+        Assert.Contains("3 -> 1", Run(string.Concat(Snippets.In("docs/operate/reassign.md", ""))));
+        Assert.Equal(
+            [1, 2, 3], Enumerable.Range(1, 3).Where(node => Directory.GetDirectories(_runner.At($"data-{node}"), "orders-?").Length > 0));
+
+        // A controller that added itself during the bootstrap must not do so again.
+        Run(Snippets.With("docs/operate/controller-quorum.md", "quorum remove"));
+        WaitForVoters("2 of 2");
+        Assert.Contains("node 3 is now a voter", Run(Snippets.With("docs/operate/controller-quorum.md", "quorum add")));
+
+        var commands = Snippets.Commands(Snippets.With("docs/operate/brokers.md", "cluster decommission"));
+        Assert.Contains("Then: unregister broker 3", Run(commands[0]));
+        var decommission = _runner.Launch(Adapt($"{commands[1]} --brokers 127.0.0.1:9092"));
+        Polling.Until(() => decommission.HasExited || decommission.Output.Contains("Stop it now", StringComparison.Ordinal));
+        PageRunner.Stop(nodes[2]);
+        Assert.True(decommission.WaitForExit() == 0, decommission.Output);
+        WaitForVoters("2 of 2");
+        Assert.Equal("hello\n", _runner.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
     }
 
     [BrokerTheory(Need.Linux, Need.Program)]

@@ -9,7 +9,7 @@ namespace Barnabas.Conformance.Tools;
 public sealed class CommandsWithKafkaTests
 {
     [BrokerFact(Need.Kafka, Need.Program), Trait("Category", "Slow")]
-    public void Config_txn_bench_and_doctor_commands_work_against_Kafka()
+    public void Config_txn_bench_doctor_and_cluster_commands_work_against_Kafka()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Kafka);
         CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", broker.Bootstrap]);
@@ -39,6 +39,27 @@ public sealed class CommandsWithKafkaTests
         var doctor = Run("doctor", "-o", "json");
         Assert.DoesNotContain(
             JsonDocument.Parse(doctor.Text).RootElement.EnumerateArray(), finding => Cell(finding, "about") is not ("disks" or "brokers"));
+
+        // Kafka is the controller and the bootstrap server. The second broker runs Barnabas, which starts faster.
+        void Expect(string line, string text)
+        {
+            var last = Polling.Retry(() => Run(["cluster", .. line.Split(' ')]), result => !(result.Text + result.Errors).Contains(text));
+            Assert.Contains(text, last.Succeeded().Text + last.Errors);
+        }
+
+        using var second = BrokerProcess.Join(broker, 2);
+        Run("config", "set", "topic", "t", "leader.replication.throttled.replicas=9:1").Succeeded();
+        Expect("info -o jsonl", "\"node\":2,\"roles\":\"broker\",\"state\":\"up\"");
+        Expect("quorum", "1 of 1 voter available");
+        Expect("features set transaction.version=1 --execute", "were changed");
+        Expect("reassign t --to 2 --throttle 10MB --execute", "reassigned 1 partition");
+        Expect("rebalance --execute", "the cluster is balanced");
+        Expect("decommission 2 --drain --throttle 10MB --execute", "node 2: drained");
+        second.Terminate();
+        Expect("decommission 2 --execute", "node 2: decommissioned");
+        Expect("elect", "already lead");
+        Assert.Equal("9:1", Cell(Row("config", "get", "topic", "t", "leader.replication.throttled.replicas"), "value"));
+        Assert.DoesNotContain("throttled", Run("config", "get", "broker", "1").Succeeded().Text);
     }
 
     private static string Cell(JsonElement row, string name) => row.GetProperty(name).ToString();

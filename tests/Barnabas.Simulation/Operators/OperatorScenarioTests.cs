@@ -187,7 +187,7 @@ public sealed class OperatorScenarioTests
         world.StartAll();
         Assert.False(world.TryWrite(topic));
         Assert.Contains(node.Node!.Warnings,
-            warning => warning.EndsWith("--election-type unclean --topic single --partition 0'", StringComparison.Ordinal));
+            warning => warning.EndsWith("cluster elect single --partition 0 --unclean'", StringComparison.Ordinal));
         world.Retry(world.TryElectUnclean, "an unclean election");
         world.Retry(() => world.TryWrite(topic), "the partitions have a leader");
     }

@@ -107,18 +107,9 @@ internal static class AdminCommand
     public static async Task<bool> ConfirmAsync(
         Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)
     {
-        var settings = ConnectionOptions.Shared.GetSettings(parsed);
-
-        // Metadata has the cluster ID too, and needs no permission on the cluster.
-        var cluster = await admin.Calls.GetMetadataAsync([], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
-        Console.Error.WriteLine($"Cluster {cluster.ClusterId} at {settings.Brokers} (from {settings.Origin})");
+        await PlanOutput.PrintClusterAsync(admin, parsed, cancellationToken).ConfigureAwait(false);
         Print(plan, null);
-        if (!parsed.GetValue(execute))
-        {
-            Console.Error.WriteLine("Nothing was changed. Add --execute to apply this plan.");
-        }
-
-        return parsed.GetValue(execute);
+        return PlanOutput.Confirm(parsed, execute);
     }
 
     /// <summary>Prints a table to standard output.</summary>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
@@ -94,7 +95,7 @@ internal static class TopicCommands
             "describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
         {
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            TopicPartition[] withLeader = [.. topics.SelectMany(TopicLookup.GetPartitionsWithLeader)];
+            TopicPartition[] withLeader = [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
             var starts = await admin.Topics.GetBeginningOffsetsAsync(withLeader, token).ConfigureAwait(false);
             var ends = await admin.Topics.GetEndOffsetsAsync(withLeader, token).ConfigureAwait(false);
 
@@ -152,11 +153,20 @@ internal static class TopicCommands
     {
         var (names, configs) = (CreateTopicsArgument().CompleteTopics(), CreateConfigOption());
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
-        Symbol[] symbols = [names, partitions, configs];
+        var replicas = AdminCommand.CreateReplicasOption();
+        replicas.Hidden = true;
+        Symbol[] symbols = [names, partitions, configs, replicas];
         return AdminCommand.Create(
             "alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
         {
             var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
+            if (parsed.GetValue(replicas) is { } factor)
+            {
+                throw new ArgumentException("a new replication factor moves data, so it needs a plan: run 'barnabas cluster reassign "
+                    + $"{string.Join(' ', parsed.GetValue(names)!)} --replication-factor {factor}"
+                    + $"{ConnectionOptions.Shared.Repeat(parsed)}'");
+            }
+
             if (changes.Count == 0 && !parsed.Has(partitions))
             {
                 throw new ArgumentException("alter needs --partitions or --config");
@@ -251,7 +261,7 @@ internal static class TopicCommands
             var table = new Table("topic", "partitions", "records");
             foreach (var topic in topics)
             {
-                var all = TopicLookup.GetPartitionsWithLeader(topic);
+                var all = topic.GetPartitionsWithLeader();
                 var starts = await admin.Topics.GetBeginningOffsetsAsync(all, token).ConfigureAwait(false);
                 var ends = await admin.Topics.GetEndOffsetsAsync(all, token).ConfigureAwait(false);
                 table.Add(topic.Name, topic.Partitions.Count, ends.Sum(end => end.Value - starts.GetValueOrDefault(end.Key)));

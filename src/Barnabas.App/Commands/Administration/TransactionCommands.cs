@@ -1,11 +1,11 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Completion;
-using Barnabas.App.Commands.Doctor;
 using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 
 namespace Barnabas.App.Commands.Administration;
 

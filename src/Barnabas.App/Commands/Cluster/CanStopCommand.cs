@@ -5,6 +5,8 @@ using System.Security.Authentication;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
 using Barnabas.Base;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
@@ -42,7 +44,7 @@ internal static class CanStopCommand
         using var timeout = new CancellationTokenSource();
         try
         {
-            var ids = new SortedSet<int>(nodes.Select(ParseNodeId));
+            var ids = new SortedSet<int>(nodes.Select(NodeIds.Parse));
             var probe = new NodeProbe(parsed);
             timeout.CancelAfter(Timeout);
             var problems = FindProblemsAsync(ids, probe, timeout.Token).GetAwaiter().GetResult();
@@ -63,15 +65,12 @@ internal static class CanStopCommand
         }
     }
 
-    private static int ParseNodeId(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-        ? id : throw new ArgumentException($"'{text}' is not a node ID; for example, run 'barnabas cluster can-stop 2'");
-
     private static async Task<List<string>> FindProblemsAsync(SortedSet<int> nodes, NodeProbe probe, CancellationToken cancellationToken)
     {
         var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, cancellationToken).ConfigureAwait(false);
         BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
         var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, cancellationToken).ConfigureAwait(false);
-        var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.CurrentVoters.Select(voter => voter.ReplicaId))
+        var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.Voters.Select(voter => voter.Id))
             .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes)).ToHashSet();
         if (nodes.Except(known).ToList() is { Count: > 0 } unknown)
         {
@@ -80,7 +79,7 @@ internal static class CanStopCommand
 
         return
         [
-            .. StopCheck.CheckPartitions(nodes, metadata.Topics, topic => minIsr[topic]),
+            .. StopCheck.CheckPartitions(nodes, metadata.Topics.Select(TopicAdmin.ToInfo), topic => minIsr[topic]),
             .. StopCheck.CheckQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
     }
@@ -113,11 +112,12 @@ internal static class CanStopCommand
         };
 
     // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.
-    private static DescribeQuorumResponse.PartitionData? DescribeQuorum(DirectConnection broker)
+    private static QuorumInfo? DescribeQuorum(DirectConnection broker)
     {
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
         var response = broker.Send<DescribeQuorumResponse>(request, QuorumVersion);
-        return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 } quorum] }] ? quorum : null;
+        return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 }] }]
+            ? QuorumAdmin.ToInfo(response) : null;
     }
 
     // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an

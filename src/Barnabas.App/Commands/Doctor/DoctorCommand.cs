@@ -3,15 +3,13 @@ using System.Text;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
-using Barnabas.Client;
+using Barnabas.Client.Administering.Diagnosis;
 
 namespace Barnabas.App.Commands.Doctor;
 
 /// <summary><c>barnabas doctor</c>: diagnoses common problems of a cluster. Stateless.</summary>
 internal static class DoctorCommand
 {
-    private const int CallTimeoutMs = 30_000;
-
     public static Command CreateCommand()
     {
         var format = new Option<string?>("--output", "-o")
@@ -22,18 +20,10 @@ internal static class DoctorCommand
         ConnectionOptions.Shared.AddTo(command);
         command.SetCheckedAction(async (parsed, cancellationToken) =>
         {
-            async Task<Admin> Connect(string? broker)
-            {
-                var defaults = new AdminOptions { CallTimeoutMs = CallTimeoutMs };
-                var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
-                options.BootstrapServers = broker ?? options.BootstrapServers;
-                return new Admin(options);
-            }
-
-            var admin = await Connect(null).ConfigureAwait(false);
+            var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
             var (table, findings) = (parsed.GetValue(format) is null ? null : new Table("about", "finding", "severity"), 0);
-            await foreach (var (about, message, isProblem) in new ClusterDiagnosis(admin, Connect).RunAsync(cancellationToken)
+            await foreach (var (about, message, isProblem) in new ClusterDiagnosis(admin).RunAsync(cancellationToken)
                 .ConfigureAwait(false))
             {
                 findings += isProblem ? 1 : 0;

@@ -9,11 +9,6 @@ namespace Barnabas.App.Commands.ProduceConsume;
 /// <summary>Resolves the topic names of a command line, and suggests a similar name for an unknown topic. Stateless.</summary>
 internal static class TopicLookup
 {
-    /// <summary>Returns the partitions that have a leader. Requests for the other partitions would fail.</summary>
-    public static TopicPartition[] GetPartitionsWithLeader(TopicInfo topic) =>
-        [.. topic.Partitions.Where(partition => partition.Leader is not null)
-            .Select(partition => new TopicPartition(topic.Name, partition.Partition))];
-
     /// <summary>Returns all partitions of the topics, or only the given partition of each topic.</summary>
     /// <exception cref="ArgumentException">A topic has no such partition.</exception>
     public static TopicPartition[] SelectPartitions(List<TopicInfo> topics, int? only) =>

@@ -81,6 +81,9 @@ internal static class AuthorizationHint
         ("schedule cancel" or "schedule commit" or "schedule rollback", _) => ["Write", "Read"],
         ("schedule create", _) => ["Create"],
         ("txn abort", "cluster") => ["Alter"],
+        ("cluster reassign" or "cluster rebalance" or "cluster decommission", "topic") => ["AlterConfigs", "Describe"],
+        ("cluster reassign" or "cluster rebalance" or "cluster decommission" or "cluster elect", "cluster") => ["Alter", "Describe"],
+        ("quorum add" or "quorum remove" or "features set", _) => ["Alter", "Describe"],
         ("txn abort" or "txn describe", "topic") => ["Read"],
         _ => ["Describe"],
     };
@@ -89,6 +92,8 @@ internal static class AuthorizationHint
     {
         "schedule create" => " (DescribeConfigs and AlterConfigs if it exists), and AlterConfigs and Write on its target and check topic",
         "schedule cancel" or "schedule commit" or "schedule rollback" => ", and Write on its target",
+        "cluster reassign" or "cluster rebalance" or "cluster decommission" =>
+            ", and for --throttle AlterConfigs and DescribeConfigs on the cluster and the topics",
         _ => "",
     };
 

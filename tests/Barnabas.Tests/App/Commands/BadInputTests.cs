@@ -38,7 +38,8 @@ public sealed class BadInputTests : IAsyncLifetime
     private static readonly string[] Tools =
     [
         "kafka-topics", "kafka-console-consumer", "kafka-consumer-groups", "kafka-configs", "kafka-acls", "kafka-delegation-tokens",
-        "kafka-broker-api-versions",
+        "kafka-broker-api-versions", "kafka-reassign-partitions", "kafka-leader-election", "kafka-metadata-quorum", "kafka-features",
+        "kafka-get-offsets", "kafka-delete-records", "kafka-log-dirs",
     ];
 
     private readonly CommandShell _shell = new();

@@ -62,7 +62,7 @@ public sealed class CommandReferenceTests
         foreach (var (path, command) in GetCommands(root, ""))
         {
             page.Append($"\n{(path.Contains(' ') ? "###" : "##")} {path}\n\n{Escape(command.Description)}.\n");
-            if (command.Subcommands.Count == 0)
+            if (command.Subcommands.Count == 0 || command.Action is not null)
             {
                 AppendUsage(page, path, command);
             }

@@ -105,7 +105,7 @@ public sealed class DoctorTests(CommandShell shell)
             var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{nodes[0].Port}");
             Assert.Equal(1, result.Code);
             Assert.Matches("controller 3 has lost its metadata directory .* and only observes", result.Output);
-            Assert.Matches("single-0 has no leader, .* on broker 3 is offline, .* --election-type unclean --topic single --partition 0'",
+            Assert.Matches("single-0 has no leader, .* on broker 3 is offline, .* cluster elect single --partition 0 --unclean ",
                 result.Output);
 
             var election = new ElectLeadersRequest

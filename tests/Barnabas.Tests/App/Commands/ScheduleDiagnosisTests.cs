@@ -1,8 +1,8 @@
 using System.Text;
-using Barnabas.App.Commands.Doctor;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 

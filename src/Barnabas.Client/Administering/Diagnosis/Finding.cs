@@ -1,4 +1,4 @@
-namespace Barnabas.App.Commands.Doctor;
+namespace Barnabas.Client.Administering.Diagnosis;
 
 /// <summary>One result of <c>barnabas doctor</c>. Immutable.</summary>
 /// <param name="About">The area, such as <c>topics</c>.</param>

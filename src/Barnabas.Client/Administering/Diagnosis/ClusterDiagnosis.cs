@@ -1,16 +1,13 @@
 using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
-using Barnabas.App.ClientConfig;
-using Barnabas.Client;
-using Barnabas.Client.Administering;
-using InternalTopics = Barnabas.Cluster.Controller.InternalTopics;
-using MetadataVersion = Barnabas.Cluster.Metadata.MetadataVersion;
+using Barnabas.Client.Connections;
+using Barnabas.Protocol;
 
-namespace Barnabas.App.Commands.Doctor;
+namespace Barnabas.Client.Administering.Diagnosis;
 
 /// <summary>Runs the checks of <c>barnabas doctor</c> from a client's point of view. Used by one caller.</summary>
-internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> connect)
+internal sealed class ClusterDiagnosis(Admin admin)
 {
     /// <summary>
     /// The open file limit below which a problem is reported. A broker needs a file descriptor for each partition and each connection.
@@ -62,10 +59,8 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
 
     private static async Task<IEnumerable<string>> CheckAddressesAsync(ClusterInfo cluster, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(Reachability.Timeout);
-        var problems = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async broker =>
-            (Broker: broker.Id, Text: await Reachability.FindProblemAsync($"{broker.Host}:{broker.Port}", timeout.Token)
+        var problems = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced && broker.Host.Length > 0).Select(async broker =>
+            (Broker: broker.Id, Text: await PortProbe.FindProblemAsync(new(broker.Host, broker.Port), cancellationToken)
                 .ConfigureAwait(false)))).ConfigureAwait(false);
         return problems.Where(problem => problem.Text is not null).Select(problem =>
             $"broker {problem.Broker} advertises an unreachable address, {problem.Text}: "
@@ -82,7 +77,7 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         foreach (var broker in cluster.Brokers.Where(broker => broker.IsFenced))
         {
             yield return $"broker {broker.Id} is down or still starting: start it, or, if it is permanently gone, "
-                + $"remove it with 'kafka-cluster.sh unregister'";
+                + $"remove it with 'barnabas cluster decommission {broker.Id}'";
         }
     }
 
@@ -130,20 +125,18 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
     {
         var supported = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async broker =>
         {
-            var brokerAdmin = await connect($"{broker.Host}:{broker.Port}").ConfigureAwait(false);
-            await using var _ = brokerAdmin.ConfigureAwait(false);
-            var features = await brokerAdmin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false);
-            return (Broker: broker.Id, Metadata: features.FirstOrDefault(feature => feature.Name == MetadataVersion.FeatureName));
+            var (features, _) = await admin.Cluster.DescribeFeaturesAsync(broker.Id, cancellationToken).ConfigureAwait(false);
+            return (Broker: broker.Id, Metadata: features.FirstOrDefault(feature => feature.Name == MetadataLevels.FeatureName));
         })).ConfigureAwait(false);
         var (newest, level) =
             (supported.Max(version => version.Metadata?.MaxLevel ?? 0), supported.Max(version => version.Metadata?.Level ?? 0));
         var old = supported.Where(version => (version.Metadata?.MaxLevel ?? 0) < newest).Select(version => version.Broker).ToList();
         return old.Count > 0
             ? [new("versions", $"brokers {string.Join(", ", old)} run an older version than the others: upgrade them")]
-            : level < MetadataVersion.NewClusterDefault.Level && newest >= MetadataVersion.NewClusterDefault.Level
-                ? [new("versions", $"all brokers are upgraded, but the metadata version is still {new MetadataVersion((short)level)}: "
-                    + $"finalize the upgrade with "
-                    + $"'kafka-features.sh upgrade --feature {MetadataVersion.FeatureName}={MetadataVersion.NewClusterDefault.Level}'")]
+            : level < MetadataLevels.NewClusterDefault && newest >= MetadataLevels.NewClusterDefault
+                ? [new("versions", $"all brokers are upgraded, but the metadata version is still {MetadataLevels.GetName(level)}: "
+                    + "finalize the upgrade with "
+                    + $"'barnabas cluster features set {MetadataLevels.FeatureName}={MetadataLevels.NewClusterDefault}'")]
                 : [];
     }
 
@@ -182,9 +175,8 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         var running = partition.Replicas.Where(id => cluster.Brokers.Any(broker => broker.Id == id && !broker.IsFenced)).ToList();
         var down = string.Join(" or ", partition.Replicas.Except(running));
         var broker = cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced);
-        var election =
-            $"'kafka-leader-election.sh --bootstrap-server {broker?.Host}:{broker?.Port} --election-type unclean --topic {topic.Name} "
-            + $"--partition {partition.Partition}' elects a replica that may lack records or be empty";
+        var election = $"'barnabas cluster elect {topic.Name} --partition {partition.Partition} --unclean --brokers "
+            + $"{broker?.Host}:{broker?.Port}' elects a replica that may lack records or be empty";
         return running.Count == 0 ? $"start broker {down}"
             : down.Length > 0 ? $"start broker {down}; if its data is lost, {election}"
             : $"its replica on broker {string.Join(" and ", running)} is offline, missing or outdated; "
@@ -196,12 +188,17 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
     {
         const int KafkaDefault = 3;
         var replicas = topic.Partitions.Min(partition => (int?)partition.Replicas.Count);
-        if (InternalTopics.Find(topic.Name) is not { HasCoordinator: true } definition || !(replicas < cluster.Brokers.Count))
+        var (key, feature) = topic.Name switch
+        {
+            "__consumer_offsets" => ("offsets.topic.replication.factor", "consumer groups"),
+            "__transaction_state" => ("transaction.state.log.replication.factor", "transactions"),
+            _ => (null, null),
+        };
+        if (key is null || !(replicas < cluster.Brokers.Count))
         {
             return null;
         }
 
-        var (key, feature) = (definition.ReplicationFactorKey, definition.Feature);
         var configured = await ReadBrokerSettingAsync(cluster, key, cancellationToken).ConfigureAwait(false);
         var expected = configured ?? Math.Min(KafkaDefault, cluster.Brokers.Count);
         var state = $"{topic.Name} has partitions with {replicas} replica{(replicas == 1 ? "" : "s")}";
@@ -209,7 +206,7 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
             ? new("topics",
                 $"{state} instead of {expected} ({key}), so {feature} tolerate fewer broker failures than they should: wait while "
                 + $"a Barnabas controller adds replicas, which needs {expected} running brokers, "
-                + $"or add them with kafka-reassign-partitions.sh")
+                + $"or add them with 'barnabas cluster reassign {topic.Name} --replication-factor {expected}'")
             : replicas == 1
                 ? new("topics", $"{state} because {key} is 1, so {feature} stall when a broker stops: raise that setting on every node",
                     IsProblem: false)

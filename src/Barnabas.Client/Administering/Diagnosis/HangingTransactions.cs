@@ -1,8 +1,4 @@
-using Barnabas.App.Commands.ProduceConsume;
-using Barnabas.Client;
-using Barnabas.Client.Administering;
-
-namespace Barnabas.App.Commands.Doctor;
+namespace Barnabas.Client.Administering.Diagnosis;
 
 /// <summary>
 /// Finds hanging transactions: transactions that are open in a partition, but that no coordinator will ever complete. Stateless.
@@ -34,7 +30,7 @@ internal static class HangingTransactions
 
     private static async Task<IReadOnlyList<ProducerInfo>> FindOpenAsync(Admin admin, TopicInfo topic, CancellationToken cancellationToken)
     {
-        var producers = await Task.WhenAll(TopicLookup.GetPartitionsWithLeader(topic)
+        var producers = await Task.WhenAll(topic.GetPartitionsWithLeader()
             .Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
         return [.. producers.SelectMany(found => found).Where(producer => producer.TransactionStart is not null)];
     }

@@ -1,7 +1,6 @@
-using Barnabas.Client;
-using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Membership;
 
-namespace Barnabas.App.Commands.Doctor;
+namespace Barnabas.Client.Administering.Diagnosis;
 
 /// <summary>Finds voters that do not contribute to the controller quorum. Stateless.</summary>
 internal static class QuorumDiagnosis
@@ -9,8 +8,7 @@ internal static class QuorumDiagnosis
     private const string About = "controllers";
     private const int MaxAttempts = 4;
 
-    // A running node fetches the metadata log twice a second.
-    private static readonly TimeSpan MaxFetchAge = TimeSpan.FromSeconds(3), RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     // Long enough for several elections.
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(20);
@@ -49,25 +47,18 @@ internal static class QuorumDiagnosis
 
     private static List<Finding> Examine(QuorumInfo quorum)
     {
-        // All times are from the leader's clock, and the leader's own entry has its current time.
-        var now = quorum.Voters.Concat(quorum.Observers).Max(node => node.LastFetched);
-        bool IsFetching(QuorumNode node) => now - node.LastFetched <= MaxFetchAge;
         var findings = new List<Finding>();
-        var working = quorum.Voters.Count(voter => voter.Id == quorum.Leader || IsFetching(voter));
+        var working = quorum.Voters.Count(quorum.IsAvailable);
         var risk = $"only {working} of {quorum.Voters.Count} voters are available";
         foreach (var voter in quorum.Voters.Where(voter => voter.Id != quorum.Leader))
         {
-            var successor =
-                quorum.Observers.FirstOrDefault(node => node.Id == voter.Id && IsFetching(node) && !(node.LastFetched < voter.LastFetched));
-            if (successor is not null)
+            if (QuorumChecks.FindObserver(quorum, voter.Id) is { } successor && !(successor.LastFetched < voter.LastFetched))
             {
                 findings.Add(new(About, $"controller {voter.Id} has lost its metadata directory {voter.DirectoryId} and only observes the "
                     + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, "
-                    + "or run 'kafka-metadata-quorum.sh "
-                    + $"remove-controller --controller-id {voter.Id} --controller-directory-id {voter.DirectoryId}' and then "
-                    + $"'add-controller'"));
+                    + $"or run 'barnabas cluster quorum remove {voter.Id}' and then 'barnabas cluster quorum add'"));
             }
-            else if (!IsFetching(voter))
+            else if (!quorum.IsAvailable(voter))
             {
                 findings.Add(new(About, $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: start it, or "
                     + "check its log if it is running"));

@@ -1,12 +1,9 @@
-using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.Base;
-using Barnabas.Client;
-using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Schedules;
 using Barnabas.Client.Connections;
 using Barnabas.Protocol.Schedules;
 
-namespace Barnabas.App.Commands.Doctor;
+namespace Barnabas.Client.Administering.Diagnosis;
 
 /// <summary>Finds overdue and parked records in schedule topics, and the causes of delays. Used by one caller.</summary>
 internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellationToken)
@@ -68,7 +65,7 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
     private async Task ReadBacklogsAsync(List<(TopicInfo Topic, ScheduleTopicConfig Config)> schedules)
     {
         var listings = schedules.ToDictionary(each => each.Topic.Name, each => new ScheduleListing(admin.Calls, each.Topic, each.Config));
-        TopicPartition[] partitions = [.. schedules.SelectMany(each => TopicLookup.GetPartitionsWithLeader(each.Topic))];
+        TopicPartition[] partitions = [.. schedules.SelectMany(each => each.Topic.GetPartitionsWithLeader())];
         var failures = new Dictionary<string, string>();
         using var timeout = new CancellationTokenSource(ReadTimeLimit);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -112,7 +109,7 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         var explainTarget = await InspectDestinationAsync(topic, settings.Target, isTarget: true).ConfigureAwait(false);
         AddDelays(topic, "releases", backlog => backlog.FirstDueMs, partition => foreign.Contains(partition.Leader!.Value)
             ? $"their leader, broker {partition.Leader}, is Apache Kafka or an older Barnabas: move the leadership to a current Barnabas "
-                + "broker with kafka-reassign-partitions.sh"
+                + "broker with 'barnabas cluster reassign'"
             : explainTarget(partition.Partition));
         if (settings.CheckTopic is { } checkTopic)
         {

@@ -1,0 +1,59 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Membership;
+
+namespace Barnabas.App.Commands.Cluster;
+
+/// <summary><c>barnabas cluster</c>, and its overview <c>barnabas cluster info</c>. Stateless.</summary>
+internal static class ClusterCommands
+{
+    public static Command CreateCommand() => new("cluster", "Inspect and maintain a cluster")
+    {
+        Info(), QuorumCommands.CreateCommand(), FeatureCommands.CreateCommand(), ElectCommand.CreateCommand(),
+        ReassignCommand.CreateCommand(), RebalanceCommand.CreateCommand(), DecommissionCommand.CreateCommand(),
+        CanStopCommand.CreateCommand(), RecoverQuorumCommand.CreateCommand(),
+    };
+
+    private static Command Info()
+    {
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create(
+            "info", "Show the nodes, their load and the state of the partitions", [format], async (admin, parsed, token) =>
+        {
+            var (cluster, quorum, nodes) = await ClusterOverview.ReadAsync(admin, token).ConfigureAwait(false);
+            var (output, isTable) = (parsed.InvocationConfiguration.Output, parsed.GetValue(format) is null or "table");
+            if (isTable)
+            {
+                var partitions = cluster.Partitions.Values.ToList();
+                output.WriteLine($"Cluster ID:         {Terminal.Escape(cluster.Cluster.Id)}");
+                output.WriteLine($"Active controller:  {(quorum?.Leader is { } leader ? $"{leader}" : "none responds")}");
+                output.WriteLine($"Partitions:         {partitions.Count} in {Wording.Count(cluster.Topics.Count, "topic")}; "
+                    + $"{partitions.Count(each => each.Leader is null)} offline, "
+                    + $"{partitions.Count(each => each.Isr.Count < each.Replicas.Count)} under-replicated, "
+                    + $"{cluster.Reassignments.Count} moving");
+                output.WriteLine();
+            }
+
+            // JSON has no heading, so each row names the cluster and says whether the node is the active controller.
+            var skipped = isTable ? 2 : 0;
+            var table = new Table(new[]
+            {
+                "cluster", "active controller", "node", "roles", "state", "address", "rack", "replicas", "leaders", "bytes", "free bytes",
+            }[skipped..]);
+            foreach (var node in nodes)
+            {
+                object?[] row =
+                [
+                    cluster.Cluster.Id, node.Id == quorum?.Leader, node.Id, node.Roles, node.State, node.Address, node.Rack,
+                    node.Load?.Replicas, node.Load?.Leaders, node.Load is { } load ? new ByteCount(load.Bytes) : null,
+                    node.FreeBytes is { } free ? new ByteCount(free) : null,
+                ];
+                table.Add(row[skipped..]);
+            }
+
+            table.Print(parsed.GetValue(format), output);
+        });
+    }
+}

@@ -1,0 +1,60 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Administration;
+using Barnabas.Client.Administering.Membership;
+
+namespace Barnabas.App.Commands.Cluster;
+
+/// <summary><c>barnabas cluster decommission</c>: removes nodes from a cluster. Stateless.</summary>
+internal static class DecommissionCommand
+{
+    public static Command CreateCommand()
+    {
+        var options = new MoveOptions();
+        var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to remove", Arity = ArgumentArity.OneOrMore };
+        var drain = new Option<bool>("--drain") { Description = "Only move the replicas, and leave the nodes in the cluster" };
+        return AdminCommand.Create(
+            "decommission", "Move all replicas off nodes, remove the nodes from the quorum, and unregister them. Run it again to resume",
+            [nodes, drain, .. options.All], async (admin, parsed, token) =>
+        {
+            var display = new MoveDisplay(admin, parsed, options, token);
+            var ids = new SortedSet<int>(parsed.GetValue(nodes)!.Select(NodeIds.Parse));
+            var decommission =
+                new Decommission(admin, ids) { DrainsOnly = parsed.GetValue(drain), IgnoresRacks = parsed.GetValue(options.IgnoreRacks) };
+            var plan = await decommission.PlanAsync(token).ConfigureAwait(false);
+            var names = $"node {string.Join(", ", ids)}";
+            await display.PrintAsync(plan.Moves, $"no replica is on {names}").ConfigureAwait(false);
+            var known = plan.Moves.Cluster.BrokerIds.Union(plan.Quorum.Voters.Select(voter => voter.Id)).Order().ToList();
+            foreach (var id in ids.Except(known).Except(plan.Steps.Select(step => step.Node)))
+            {
+                Console.Error.WriteLine($"Note: node {id} is not in the cluster, which has the nodes {string.Join(", ", known)}");
+            }
+
+            foreach (var step in plan.Steps)
+            {
+                Console.Error.WriteLine($"Then: {Describe(step)}");
+            }
+
+            if (display.Confirm(hasWork: plan.Moves.Moves.Count + plan.Steps.Count > 0))
+            {
+                await display.GuardAsync(() =>
+                    decommission.RunAsync(plan, display.Limits, display.Show, step => display.Print(Announce(step)), token))
+                    .ConfigureAwait(false);
+                Console.Error.WriteLine(decommission.DrainsOnly ? $"{names}: drained" : $"{names}: decommissioned");
+            }
+        });
+    }
+
+    private static string Describe(DecommissionStep step) => step.Action switch
+    {
+        DecommissionAction.Stop => $"wait until you stop node {step.Node}",
+        DecommissionAction.RemoveVoter => $"remove node {step.Node} from the controller quorum",
+        _ => $"unregister broker {step.Node}",
+    };
+
+    private static string Announce(DecommissionStep step) => step.Action switch
+    {
+        DecommissionAction.Stop => $"Node {step.Node} has no replicas. Stop it now; this command waits until it is down.",
+        DecommissionAction.RemoveVoter => $"removing node {step.Node} from the controller quorum",
+        _ => $"unregistering broker {step.Node}",
+    };
+}

@@ -1,0 +1,29 @@
+using Barnabas.Client.Administering;
+
+namespace Barnabas.Tests.App.Commands;
+
+[Trait("Category", "Slow")]
+public sealed class DecommissionCheckTests
+{
+    [Fact]
+    public async Task Decommission_is_rejected_if_the_principal_cannot_see_every_topic()
+    {
+        await using var cluster = await OperatedCluster.StartAsync(
+            new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            new("allow.everyone.if.no.acl.found", "true"));
+        await cluster.CreateTopicAsync("secret", "3");
+        await cluster.Admin.Acls.AddAsync([new Acl(AclResource.Topic, "secret", "User:alice", AclOperation.Describe)]);
+        await cluster.ExpectAsync("decommission 3 --drain", "1 topic that this principal may not see", code: 1);
+    }
+
+    [Fact]
+    public async Task One_of_two_voters_is_not_decommissioned_if_it_would_join_again()
+    {
+        await using var cluster = await OperatedCluster.StartAsync([new("controller.quorum.auto.join.enable", "true")]);
+        await cluster.ExpectAsync("features set kraft.version=1 --execute", "the feature levels were changed");
+        await cluster.StopAsync(3);
+        await cluster.ExpectAsync("decommission 2", "would lose its majority", code: 1);
+        await cluster.ExpectAsync("decommission 3 --execute", "node 3: decommissioned");
+        await cluster.ExpectAsync("decommission 2", "would join again", code: 1);
+    }
+}
