@@ -1,3 +1,5 @@
+using Barnabas.Broker;
+using Barnabas.Client;
 using Barnabas.Client.Administering;
 
 namespace Barnabas.Tests.App.Commands;
@@ -8,12 +10,21 @@ public sealed class DecommissionCheckTests
     [Fact]
     public async Task Decommission_is_rejected_if_the_principal_cannot_see_every_topic()
     {
-        await using var cluster = await OperatedCluster.StartAsync(
-            new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-            new("allow.everyone.if.no.acl.found", "true"));
-        await cluster.CreateTopicAsync("secret", "3");
-        await cluster.Admin.Acls.AddAsync([new Acl(AclResource.Topic, "secret", "User:alice", AclOperation.Describe)]);
-        await cluster.ExpectAsync("decommission 3 --drain", "1 topic that this principal may not see", code: 1);
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+        {
+            Config = new Dictionary<string, string>
+            {
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["allow.everyone.if.no.acl.found"] = "true",
+            },
+        });
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.BootstrapServers });
+        await admin.Topics.CreateAsync(new NewTopic("secret"));
+        await admin.Acls.AddAsync([new Acl(AclResource.Topic, "secret", "User:alice", AclOperation.Describe)]);
+        await OperatedCluster.UntilAsync(async () => (await admin.Topics.ListAsync()).Count == 0);
+        var result = await InProcessCommands.RunAsync(["cluster", "decommission", "1", "--drain", "--brokers", broker.BootstrapServers]);
+        Assert.Equal(1, result.Code);
+        Assert.Contains("1 topic that this principal may not see", result.Errors);
     }
 
     [Fact]
