@@ -48,7 +48,7 @@ internal static class Charts
 
     private static IEnumerable<string> DrawLines(int left, string title, Figure[] figures, double divisor)
     {
-        const int Top = 48, Bottom = 262, AxisLeft = 40, AxisWidth = 345, Inset = 28;
+        const int Top = 48, Bottom = 262, AxisLeft = 40, AxisWidth = 345, Inset = 28, LabelHeight = 14;
         yield return Text(left, 18, title, bold: true);
         yield return Text(left + AxisLeft + (AxisWidth / 2), Bottom + 42, "Topics of 8 partitions", anchor: "middle");
         if (figures.Length == 0)
@@ -87,10 +87,12 @@ internal static class Charts
                 yield return Line(x, GetY(samples.Min), x, GetY(samples.Max), color, width: 1);
                 yield return $"""<circle cx="{x:0.#}" cy="{y:0.#}" r="4" fill="{color}"/>""";
 
-                // Only the last points have labels, which would collide elsewhere.
+                // Only the last points have labels, which would collide elsewhere. The upper label makes way for the lower one.
                 if (index == figures.Length - 1)
                 {
-                    yield return Text(x + 8, y + 4, Metric.FormatNumber(samples.Median / divisor), color, size: 12, bold: true);
+                    var lowestY = series.Max(other => GetY(other.Samples.Median));
+                    var labelY = y < lowestY ? Math.Min(y, lowestY - LabelHeight) : y;
+                    yield return Text(x + 8, labelY, Metric.FormatNumber(samples.Median / divisor), color, size: 12, bold: true);
                 }
             }
         }

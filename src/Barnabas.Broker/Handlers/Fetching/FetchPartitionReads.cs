@@ -16,6 +16,8 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// </summary>
 internal sealed class FetchPartitionReads
 {
+    private const int MinLargeResponseBytes = 1 << 20;
+
     private FetchPartition[] _requested = new FetchPartition[8];
     private FetchPartitionResult[] _reads = new FetchPartitionResult[8];
     private int _minBytes;
@@ -219,6 +221,8 @@ internal sealed class FetchPartitionReads
 
     private bool TryRead(ColdReads? cold, int remainingBytes)
     {
+        // Filling the last few percent of a large response would cost a file read for every remaining partition.
+        var fullBelowBytes = remainingBytes >= MinLargeResponseBytes ? remainingBytes / 32 : 0;
         var isFirst = true;
         for (var i = 0; i < Count; i++)
         {
@@ -232,7 +236,7 @@ internal sealed class FetchPartitionReads
 
             if (read.RecordBytes > 0)
             {
-                remainingBytes = Math.Max(0, remainingBytes - read.RecordBytes);
+                remainingBytes = remainingBytes - read.RecordBytes > fullBelowBytes ? remainingBytes - read.RecordBytes : 0;
                 isFirst = false;
             }
 
@@ -284,6 +288,12 @@ internal sealed class FetchPartitionReads
             read.PreferredReadReplica = read.View is null ? null : FindPreferredReadReplica(partition);
             read.IsThrottled = read.View is not null && IsThrottled(partition);
             if (read.View is null || read.Diverging is not null || read.PreferredReadReplica is not null || read.IsThrottled)
+            {
+                return true;
+            }
+
+            // The response is full. The default slice means the same as one whose first batch is too large.
+            if (bytesLeft == 0 && !isFirst && partition.FetchOffset < view.GetOffset(_limit))
             {
                 return true;
             }

@@ -145,6 +145,21 @@ public sealed class ColdFetchTests
     }
 
     [Fact]
+    public async Task Nearly_full_response_skips_the_remaining_partitions()
+    {
+        await using var server = new PartitionServer(TransportKind.Epoll, 3);
+        using var client = server.Connect();
+        client.Call<ProduceResponse>(Produce(1, (0, Batch(new string('v', 1_030_000))), (1, Batch("small"))), 13);
+        var request = PartitionServer.Fetch(maxWaitMs: 60_000, (0, 0), (1, 0), (2, 0));
+        (request.MaxBytes, request.Topics[0].Partitions[0].PartitionMaxBytes) = (1 << 20, 1 << 20);
+        var partitions = client.Call<FetchResponse>(request, 17).Responses[0].Partitions;
+        Assert.Equal([(1, 1L), (0, 1L), (0, 0L)], partitions.Select(read => (Values(read.Records).Count, read.HighWatermark)));
+
+        request.MaxBytes = 2 << 20;
+        Assert.Equal(["small"], Values(client.Call<FetchResponse>(request, 17).Responses[0].Partitions[1].Records));
+    }
+
+    [Fact]
     public async Task Read_failure_fails_the_partition_but_not_the_connection()
     {
         var disk = new ColdDisk();
