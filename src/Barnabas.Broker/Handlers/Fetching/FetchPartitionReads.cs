@@ -127,7 +127,8 @@ internal sealed class FetchPartitionReads
                 return true;
             }
 
-            if (IsThrottled(partition))
+            // Most partitions of a wide fetch are caught up, and looking at their segments would cost a cache miss each.
+            if (IsThrottled(partition) || partition.WaitOffset >= view.GetOffset(_limit))
             {
                 continue;
             }
@@ -341,13 +342,13 @@ internal sealed class FetchPartitionReads
             return partition.FollowerState is { } note ? (note.Error, note.Diverging) : (ErrorCode.NotLeaderOrFollower, null);
         }
 
-        if (partition.LastFetchedEpoch > view.Epochs.Latest)
-        {
-            return (ErrorCode.OffsetOutOfRange, null);
-        }
-
         if (partition.LastFetchedEpoch >= 0)
         {
+            if (partition.LastFetchedEpoch > view.Epochs.Latest)
+            {
+                return (ErrorCode.OffsetOutOfRange, null);
+            }
+
             var end = view.Epochs.GetEndOffset(partition.LastFetchedEpoch, view.LogEndOffset);
             if (end.Epoch != partition.LastFetchedEpoch || end.StartOffset < partition.FetchOffset)
             {
