@@ -104,7 +104,12 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         DropAll();
         var before = CountResidentPages(RangeBytes, FileBytes - RangeBytes);
         _file.Prefetch(0, RangeBytes);
-        Assert.Equal(RangeBytes, _file.Read(new byte[RangeBytes], 0));
+        var chunk = new byte[128 << 10];
+        for (var position = 0; position < RangeBytes; position += chunk.Length)
+        {
+            Assert.Equal(chunk.Length, _file.Read(chunk, position));
+        }
+
         Assert.InRange(CountResidentPages(RangeBytes, FileBytes - RangeBytes), 0, before);
     }
 
