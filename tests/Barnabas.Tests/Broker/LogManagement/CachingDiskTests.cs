@@ -116,6 +116,7 @@ public sealed class CachingDiskTests : IDisposable
         var file = Create("p/a", "a");
         FailOnce("sync");
         var other = Create("p/b", "b");
+        Assert.Contains(("sync", file.Path), _real.Calls);
         Assert.Throws<IOException>(file.Sync);
         Assert.Throws<IOException>(() => file.Write("more"u8, 1));
         other.Sync();
