@@ -9,6 +9,9 @@ internal struct JournalPolicy
     /// <summary>The largest write that counts as small. Above it, the second copy costs more than the system call that it saves.</summary>
     public const int SmallBytes = 4 << 10;
 
+    /// <summary>The largest write that the journal ever takes. Above it, the second copy costs as much as a sync of the segment.</summary>
+    public const int MaxBytes = 64 << 10;
+
     /// <summary>The number of small writes in one turn from which one journal write is cheaper.</summary>
     public const int MinWritesPerTurn = 3;
 

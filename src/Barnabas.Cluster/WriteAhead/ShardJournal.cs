@@ -14,10 +14,6 @@ namespace Barnabas.Cluster.WriteAhead;
 internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
 {
     private const long RetryUs = 500_000;
-
-    // In mode "on", this is the largest write without a flush that the journal takes.
-    private const int MaxUnflushedBytes = 64 << 10;
-
     private JournalBuffer? _buffer;
     private JournalPolicy _policy;
     private JournalSync? _sync;
@@ -48,8 +44,8 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
         }
 
         var isForced = mode == JournalMode.On;
-        var maxBytes = isForced ? MaxUnflushedBytes : _policy.IsPaused(Loop.NowUs) ? 0 : JournalPolicy.SmallBytes;
-        var takesDurable = isForced || journal.SharesSyncs;
+        var maxUnflushedBytes = isForced ? JournalPolicy.MaxBytes : _policy.IsPaused(Loop.NowUs) ? 0 : JournalPolicy.SmallBytes;
+        var maxDurableBytes = isForced || journal.SharesSyncs ? JournalPolicy.MaxBytes : 0;
         var hasFrame = false;
         try
         {
@@ -59,7 +55,8 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
                 var isDurable = log.Config.MaxUnflushedRecords != long.MaxValue;
 
                 // A direct write would first write the cached bytes back, so a log that has some stays in the journal.
-                if (bytes > 0 && (isDurable ? takesDurable : bytes <= maxBytes && (isForced || isBatching || log.HasCachedBytes)))
+                var maxBytes = isDurable ? maxDurableBytes : isForced || isBatching || log.HasCachedBytes ? maxUnflushedBytes : 0;
+                if (bytes > 0 && bytes <= maxBytes)
                 {
                     hasFrame |= Add(replica, bytes, isDurable, file);
                 }

@@ -1,10 +1,14 @@
+using System.Buffers.Binary;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log;
+using Barnabas.Log.Compaction;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.WriteAhead;
+using Barnabas.Tests.Log.Compaction;
 
 namespace Barnabas.Tests.Cluster.WriteAhead;
 
@@ -197,6 +201,51 @@ public sealed class SharedJournalTests
     }
 
     [Fact]
+    public void Segment_is_not_compacted_while_the_journal_has_entries_for_it()
+    {
+        using var fixture = new JournalFixture(JournalMode.On, partitions: 1);
+        var replica = fixture.Replicas[0];
+        fixture.Append();
+        fixture.Turn(() =>
+        {
+            replica.Log.Roll(fixture.Host.WallMs);
+            replica.Touch();
+        });
+        Assert.Null(BeginCompaction());
+        fixture.Host.Advance(JournalFixture.CheckpointMs);
+        using var job = BeginCompaction();
+        Assert.NotNull(job);
+
+        CompactionJob? BeginCompaction() => replica.Log.Compaction.Begin(
+            CompactionPlan.Create(replica.View, replica.State.Config, fixture.Host.WallMs)!,
+            new CompactionOptions(replica.State.Config, fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2)));
+    }
+
+    [Fact]
+    public void Records_are_not_acknowledged_by_the_sync_of_a_later_file()
+    {
+        using var fixture = new JournalFixture(JournalMode.On, partitions: 1, new LogConfig { FlushMessages = 3 });
+        fixture.Turn(fixture.Replicas[0].Flushes.FlushSoon);
+        fixture.Append();
+        var first = Assert.Single(Directory.GetFiles(fixture.JournalPath));
+        fixture.Disk.Calls.Clear();
+
+        // The checkpoint is held before it syncs the segments, while the third record asks for a flush of all three.
+        fixture.Journal.RequestDrain();
+        RunJournalAndShard();
+        var third = fixture.Post(0, 0)[1];
+        RunJournalAndShard();
+        Assert.Equal(ErrorCode.None, third.Result);
+        Assert.Contains(("sync", first), fixture.Disk.Calls);
+
+        void RunJournalAndShard() => Repeat(3, () =>
+        {
+            fixture.Host.Run(fixture.Journal.Loop);
+            fixture.Host.Run(fixture.Shard.Loop);
+        });
+    }
+
+    [Fact]
     public void Removed_log_keeps_its_directory_until_the_journal_has_no_entries_for_it()
     {
         using var fixture = new JournalFixture(JournalMode.On, partitions: 1);
@@ -210,32 +259,39 @@ public sealed class SharedJournalTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Concurrent_readers_never_see_the_bytes_of_a_reused_cache()
     {
-        using var fixture = new JournalFixture(JournalMode.On, partitions: 3, shardCacheBytes: 1024);
+        using var fixture = new JournalFixture(JournalMode.On, partitions: 2, shardCacheBytes: 8 << 10);
         using var done = new CancellationTokenSource();
-        var readers = fixture.Replicas.Select(replica => Task.Factory.StartNew(
-            () =>
-            {
-                while (!done.IsCancellationRequested)
-                {
-                    var view = replica.View;
-                    var from = Math.Max(0, view.LogEndOffset - 3);
-                    Assert.Equal(
-                        Enumerable.Range((int)from, (int)(view.LogEndOffset - from)),
-                        Log.LogFixture.ReadAll(view, from).Select(batch => (int)batch.BaseOffset));
-                }
-            },
-            TaskCreationOptions.LongRunning)).ToList();
 
-        // The partitions have different offsets, so that a batch of another partition is recognized.
-        for (var i = 0; i < 5_000 && !readers.Exists(reader => reader.IsCompleted); i++)
+        // More readers than cores, so that some are suspended in the middle of a copy.
+        var readers = Enumerable.Range(0, Environment.ProcessorCount + 1).Select(i => Task.Factory.StartNew(
+            () => ReadTail(fixture.Replicas[i % 2], done.Token), TaskCreationOptions.LongRunning)).ToList();
+        for (var i = 0; i < 30_000 && !readers.Exists(reader => reader.IsCompleted); i++)
         {
-            fixture.Append(i % 2 == 0 ? [0, 1] : i % 3 == 0 ? [2, 0] : [0]);
+            fixture.Append(i % 3 == 0 ? [1, 0] : [0]);
         }
 
         await done.CancelAsync();
         await Task.WhenAll(readers);
+    }
+
+    // All batches have the same size, so the position of each offset is known.
+    private static void ReadTail(Replica replica, CancellationToken cancellationToken)
+    {
+        var buffer = new byte[8 << 10];
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            var view = replica.View;
+            var (batchBytes, count) = ((int)(view.SizeBytes / view.LogEndOffset), (int)Math.Min(view.LogEndOffset, 16));
+            var first = view.LogEndOffset - count;
+            Assert.Equal(count * batchBytes, view.Segments[0].Data.Read(buffer.AsSpan(0, count * batchBytes), first * batchBytes));
+            for (var i = 0; i < count; i++)
+            {
+                Assert.True(first + i == BinaryPrimitives.ReadInt64BigEndian(buffer.AsSpan(i * batchBytes)));
+            }
+        }
     }
 
     private static void Repeat(int count, Action action)
