@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Compaction;
@@ -170,6 +171,35 @@ public sealed class PartitionLog
         }
 
         return AppendResult.Accepted(baseOffset, lastOffset, isAppendTime ? maxTimestamp : -1, _logStart, header.ProducerId);
+    }
+
+    /// <summary>
+    /// Starts loading what an append uses into the processor's cache. Each step, from 0 to 3, follows the references that the previous one
+    /// has loaded.
+    /// </summary>
+    public void Prefetch(int step)
+    {
+        switch (step)
+        {
+            case 0:
+                CpuCache.Prefetch(_writer, 320);
+                CpuCache.Prefetch(_backlog, 128);
+                CpuCache.Prefetch(Compaction, 0);
+                CpuCache.Prefetch(_producers, 192);
+                CpuCache.Prefetch(_epochs, 0);
+                CpuCache.Prefetch(_view, 64);
+                break;
+            case 1:
+                CpuCache.Prefetch(Active, 128);
+                _epochs.Prefetch();
+                break;
+            case 2:
+                Active.Prefetch();
+                break;
+            default:
+                Active.PrefetchMore();
+                break;
+        }
     }
 
     /// <summary>Returns whether a client's batch is a retry of one that the log already has.</summary>

@@ -61,6 +61,15 @@ public sealed class AppendTask : LoopTask
     /// <inheritdoc/>
     public override void Run()
     {
+        // With many partitions, an append mostly waits for memory. Loading their state together overlaps those waits.
+        for (var step = _first == _last ? Replica.PrefetchSteps : 0; step < Replica.PrefetchSteps; step++)
+        {
+            for (var part = _first; part is not null; part = part.NextInTask)
+            {
+                part.Replica!.Prefetch(step);
+            }
+        }
+
         for (var part = _first; part is not null; part = part.NextInTask)
         {
             part.Replica!.Append(part);

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Replication;
@@ -15,6 +16,9 @@ namespace Barnabas.Cluster.Partitions;
 /// </summary>
 public sealed class Replica
 {
+    /// <summary>The number of steps of <see cref="Prefetch"/>.</summary>
+    internal const int PrefetchSteps = 6;
+
     private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
 
     private readonly ParkedAppends _parked = new();
@@ -182,6 +186,32 @@ public sealed class Replica
         Shard.Loop.CheckOwned();
         StateMachine = stateMachine;
         stateMachine.OnStateChanged(_state);
+    }
+
+    /// <summary>
+    /// Starts loading what an append uses into the processor's cache. Each of the <see cref="PrefetchSteps"/> follows the references that
+    /// the previous one has loaded. Steps 0 and 1 load what validation reads, and are thread-safe.
+    /// </summary>
+    public void Prefetch(int step)
+    {
+        switch (step)
+        {
+            case 0:
+                CpuCache.Prefetch(this, 128);
+                break;
+            case 1:
+                CpuCache.Prefetch(_state, 64);
+                CpuCache.Prefetch(_log, 192);
+                break;
+            case 2:
+                CpuCache.Prefetch(this, 640);
+                CpuCache.Prefetch(_state.Isr, 0);
+                _log.Prefetch(0);
+                break;
+            default:
+                _log.Prefetch(step - 2);
+                break;
+        }
     }
 
     /// <summary>Appends one batch, or stores the error in the part. The bytes are written at the end of the turn.</summary>

@@ -51,8 +51,8 @@ public sealed class TopicReplicas(string name, Uuid id)
 public sealed class ReplicaTable
 {
     private const int Buckets = 1024;
-    private readonly TopicReplicas[]?[] _byName = new TopicReplicas[]?[Buckets];
-    private readonly TopicReplicas[]?[] _byId = new TopicReplicas[]?[Buckets];
+    private readonly Entry[]?[] _byName = new Entry[]?[Buckets];
+    private readonly Entry[]?[] _byId = new Entry[]?[Buckets];
 
     // Replaced after every change, so that a list that a reader built concurrently is not used again.
     private Snapshots _snapshots = new();
@@ -60,9 +60,10 @@ public sealed class ReplicaTable
     /// <summary>Finds a topic by its UTF-8 name, as it appears in a request.</summary>
     public bool TryFind(ReadOnlySpan<byte> nameUtf8, [MaybeNullWhen(false)] out TopicReplicas topic)
     {
-        foreach (var candidate in Volatile.Read(ref _byName[GetBucket(nameUtf8)]) ?? [])
+        var hash = GetHash(nameUtf8);
+        foreach (var (candidateHash, candidate) in Volatile.Read(ref _byName[hash % Buckets]) ?? [])
         {
-            if (nameUtf8.SequenceEqual(candidate.NameUtf8))
+            if (candidateHash == hash && nameUtf8.SequenceEqual(candidate.NameUtf8))
             {
                 topic = candidate;
                 return true;
@@ -75,9 +76,10 @@ public sealed class ReplicaTable
 
     public bool TryFind(Uuid id, [MaybeNullWhen(false)] out TopicReplicas topic)
     {
-        foreach (var candidate in Volatile.Read(ref _byId[GetBucket(id)]) ?? [])
+        var hash = GetHash(id);
+        foreach (var (candidateHash, candidate) in Volatile.Read(ref _byId[hash % Buckets]) ?? [])
         {
-            if (candidate.Id == id)
+            if (candidateHash == hash && candidate.Id == id)
             {
                 topic = candidate;
                 return true;
@@ -111,8 +113,8 @@ public sealed class ReplicaTable
         {
             topic = new TopicReplicas(partition.Topic, replica.TopicId);
             topic.Set(partition.Partition, replica);
-            AddToBucket(_byId, GetBucket(topic.Id), topic);
-            AddToBucket(_byName, GetBucket(topic.NameUtf8), topic);
+            AddToBucket(_byId, GetHash(topic.Id), topic);
+            AddToBucket(_byName, GetHash(topic.NameUtf8), topic);
         }
         else
         {
@@ -132,8 +134,8 @@ public sealed class ReplicaTable
         topic.Set(replica.Partition.Partition, null);
         if (topic.IsEmpty)
         {
-            RemoveFromBucket(_byId, GetBucket(topic.Id), topic);
-            RemoveFromBucket(_byName, GetBucket(topic.NameUtf8), topic);
+            RemoveFromBucket(_byId, GetHash(topic.Id), topic);
+            RemoveFromBucket(_byName, GetHash(topic.NameUtf8), topic);
         }
 
         Volatile.Write(ref _snapshots, new Snapshots());
@@ -141,21 +143,21 @@ public sealed class ReplicaTable
 
     private Replica[] GetAll(Snapshots snapshots) => snapshots.All ??=
     [
-        .. Enumerable.Range(0, Buckets).SelectMany(bucket => Volatile.Read(ref _byId[bucket]) ?? [])
+        .. Enumerable.Range(0, Buckets).SelectMany(bucket => Volatile.Read(ref _byId[bucket]) ?? []).Select(entry => entry.Topic)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal).SelectMany(topic => topic.All),
     ];
 
     // Newest first, so that a recreated topic is found before the remains of the deleted topic.
-    private static void AddToBucket(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
-        Volatile.Write(ref buckets[bucket], [topic, .. buckets[bucket] ?? []]);
+    private static void AddToBucket(Entry[]?[] buckets, uint hash, TopicReplicas topic) =>
+        Volatile.Write(ref buckets[hash % Buckets], [new Entry(hash, topic), .. buckets[hash % Buckets] ?? []]);
 
-    private static void RemoveFromBucket(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
-        Volatile.Write(ref buckets[bucket], Array.FindAll(buckets[bucket] ?? [], t => !ReferenceEquals(t, topic)));
+    private static void RemoveFromBucket(Entry[]?[] buckets, uint hash, TopicReplicas topic) =>
+        Volatile.Write(ref buckets[hash % Buckets], Array.FindAll(buckets[hash % Buckets] ?? [], entry => entry.Topic != topic));
 
-    private static int GetBucket(Uuid id) => (int)((id.High ^ id.Low ^ (id.Low >> 32)) % Buckets);
+    private static uint GetHash(Uuid id) => (uint)(id.High ^ id.Low ^ (id.Low >> 32));
 
     // FNV-1a.
-    private static int GetBucket(ReadOnlySpan<byte> name)
+    private static uint GetHash(ReadOnlySpan<byte> name)
     {
         var hash = 2166136261u;
         foreach (var b in name)
@@ -163,8 +165,11 @@ public sealed class ReplicaTable
             hash = (hash ^ b) * 16777619u;
         }
 
-        return (int)(hash % Buckets);
+        return hash;
     }
+
+    /// <summary>A topic with its hash, so that a lookup does not load the other topics of the bucket from memory.</summary>
+    private readonly record struct Entry(uint Hash, TopicReplicas Topic);
 
     /// <summary>The lists that readers have built since the last change. Thread-safe, because any reader's result will do.</summary>
     private sealed class Snapshots

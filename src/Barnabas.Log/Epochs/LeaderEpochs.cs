@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Barnabas.Base;
+using Barnabas.Base.Bytes;
 
 namespace Barnabas.Log.Epochs;
 
@@ -30,6 +31,9 @@ public sealed class LeaderEpochs
 
     /// <summary>The latest epoch, or -1.</summary>
     public int Latest => _entries.Length > 0 ? _entries[^1].Epoch : UndefinedEpoch;
+
+    /// <summary>Starts loading the entries into the processor's cache.</summary>
+    internal void Prefetch() => CpuCache.Prefetch(_entries, 0);
 
     /// <summary>
     /// Returns the history with the epoch added and conflicting entries removed. Returns this instance if the epoch is already known.

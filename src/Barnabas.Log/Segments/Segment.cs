@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Indexes;
@@ -122,6 +123,21 @@ internal sealed class Segment
         SizeBytes += sizeBytes;
     }
 
+    /// <summary>Starts loading the objects that an append uses into the processor's cache. Owner only.</summary>
+    internal void Prefetch()
+    {
+        CpuCache.Prefetch(_offsets, 64);
+        CpuCache.Prefetch(_marks, 0);
+        CpuCache.Prefetch(Lease, 0);
+    }
+
+    /// <summary>Like <see cref="Prefetch"/>, for the objects that those refer to.</summary>
+    internal void PrefetchMore()
+    {
+        CpuCache.Prefetch(Lease.Journaled, 64);
+        _marks?.PrefetchNext();
+    }
+
     /// <summary>Records a corrupt range at the end of the scanned data. The bytes stay in the file. Recovery only.</summary>
     internal void Skip(CorruptRange range)
     {
@@ -133,7 +149,7 @@ internal sealed class Segment
     internal void AddAborted(in AbortedTransaction aborted) => Transactions.Add(aborted);
 
     /// <summary>Records the position of a log end offset that is about to be published. Owner only.</summary>
-    internal void Mark(long endOffset) => (_marks ??= new TailPositionCache()).Add(endOffset, SizeBytes);
+    internal void Mark(long endOffset) => (_marks ??= new TailPositionCache()).Add((uint)(endOffset - BaseOffset), SizeBytes);
 
     /// <summary>Preallocates disk space without changing the file length. Owner only.</summary>
     internal void Reserve(int sizeBytes)
@@ -205,7 +221,7 @@ internal sealed class Segment
             return 0;
         }
 
-        if (Volatile.Read(ref _marks) is { } marks && marks.TryFind(offset, out var marked) && marked <= end)
+        if (Volatile.Read(ref _marks) is { } marks && marks.TryFind(offset - BaseOffset, out var marked) && marked <= end)
         {
             return marked;
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Flushing;
@@ -30,9 +31,14 @@ internal sealed class SegmentWriter
     }
 
     /// <summary>The segments in order, ending with the active segment. The array is never modified, because views share it.</summary>
-    internal Segment[] Segments { get; private set; }
+    internal Segment[] Segments
+    {
+        get;
+        [MemberNotNull(nameof(Active))]
+        private set => (field, Active) = (value, value[^1]);
+    }
 
-    internal Segment Active => Segments[^1];
+    internal Segment Active { get; private set; }
 
     internal bool HasStaged => _staged.Count > 0;
 
@@ -59,7 +65,7 @@ internal sealed class SegmentWriter
     }
 
     /// <summary>Records a transaction that a staged marker aborted.</summary>
-    internal void StageAborted(in AbortedTransaction aborted) => _staged.Aborted.Add(aborted);
+    internal void StageAborted(in AbortedTransaction aborted) => _staged.AddAborted(aborted);
 
     /// <summary>
     /// Writes the staged batches and returns their size. After an <see cref="IOException"/>, none of them counts as written.
@@ -76,7 +82,7 @@ internal sealed class SegmentWriter
                 from = end;
             }
 
-            Check.That(_staged.RollSnapshots.Count == 0);
+            Check.That(!_staged.HasRoll || _staged.RollSnapshots.Count == 0);
             return bytes;
         }
         finally

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Indexes;
 
@@ -15,8 +16,10 @@ internal readonly record struct StagedBatch(StagedOffsets Offsets, int SizeBytes
 /// </summary>
 internal sealed unsafe class StagedBatches
 {
-    private StagedBatch[] _batches = new StagedBatch[4];
-    private BytePiece[] _pieces = new BytePiece[4];
+    private StagedBatch[] _batches = new StagedBatch[1];
+    private BytePiece[] _pieces = new BytePiece[1];
+    private Queue<byte[]>? _rollSnapshots;
+    private List<AbortedTransaction>? _aborted;
     private int _pieceCount;
 
     internal int Count { get; private set; }
@@ -29,10 +32,12 @@ internal sealed unsafe class StagedBatches
     internal ReadOnlySpan<StagedBatch> Batches => _batches.AsSpan(0, Count);
 
     /// <summary>The producer snapshot for each staged roll, in order.</summary>
-    internal Queue<byte[]> RollSnapshots { get; } = new();
+    internal Queue<byte[]> RollSnapshots => _rollSnapshots ??= new();
 
     /// <summary>The transactions that staged markers abort, in marker order.</summary>
-    internal List<AbortedTransaction> Aborted { get; } = [];
+    internal ReadOnlySpan<AbortedTransaction> Aborted => CollectionsMarshal.AsSpan(_aborted);
+
+    internal void AddAborted(in AbortedTransaction aborted) => (_aborted ??= []).Add(aborted);
 
     internal void Add(BytePiece bytes, in StagedOffsets offsets, bool rollsBefore)
     {
@@ -73,8 +78,8 @@ internal sealed unsafe class StagedBatches
     internal void Clear()
     {
         (Count, SizeBytes, HasRoll, _pieceCount) = (0, 0, false, 0);
-        RollSnapshots.Clear();
-        Aborted.Clear();
+        _rollSnapshots = null;
+        _aborted?.Clear();
     }
 
     private static void Grow<T>(ref T[] array, int count)

@@ -1,38 +1,47 @@
+using System.Runtime.CompilerServices;
+using Barnabas.Base.Bytes;
+
 namespace Barnabas.Log.Segments;
 
 /// <summary>
 /// Caches the positions of recently published log end offsets in the active segment, so that a consumer at the tail needs no file read.
-/// Owned by the log's owner, which writes. Any thread may read: a reader rechecks the entry's offset after reading its position, to detect
-/// a concurrent overwrite.
+/// Owned by the log's owner, which writes. Any thread may read, because an entry is a single word.
 /// </summary>
 internal sealed class TailPositionCache
 {
     private const int Count = 64;
-    private readonly long[] _offsets = new long[Count];
-    private readonly int[] _positions = new int[Count];
+
+    // Each entry has the relative offset in its high half, and the position in its low half.
+    private Entries _entries;
     private int _next;
 
-    internal TailPositionCache() => _offsets.AsSpan().Fill(-1);
+    /// <summary>Records that an offset, relative to the segment's base offset, starts at <paramref name="position"/>. Owner only.</summary>
+    internal void Add(uint relativeOffset, int position) =>
+        Volatile.Write(ref _entries[_next++ & (Count - 1)], ((ulong)relativeOffset << 32) | (uint)position);
 
-    /// <summary>Records that <paramref name="offset"/> starts at <paramref name="position"/>. Owner only.</summary>
-    internal void Add(long offset, int position)
-    {
-        var slot = _next++ & (Count - 1);
-        Volatile.Write(ref _offsets[slot], -1);
-        Volatile.Write(ref _positions[slot], position);
-        Volatile.Write(ref _offsets[slot], offset);
-    }
+    /// <summary>Starts loading the entry that <see cref="Add"/> writes next into the processor's cache.</summary>
+    internal void PrefetchNext() => CpuCache.Prefetch(ref _entries[_next & (Count - 1)]);
 
-    internal bool TryFind(long offset, out int position)
+    /// <summary>Finds a positive relative offset, starting with the newest entry.</summary>
+    internal bool TryFind(long relativeOffset, out int position)
     {
-        var slot = _offsets.AsSpan().IndexOf(offset);
-        if (slot >= 0 && Volatile.Read(ref _offsets[slot]) == offset)
+        for (var (slot, left) = (_next - 1, Count); left > 0; slot--, left--)
         {
-            position = Volatile.Read(ref _positions[slot]);
-            return Volatile.Read(ref _offsets[slot]) == offset;
+            var entry = Volatile.Read(ref _entries[slot & (Count - 1)]);
+            if ((long)(entry >> 32) == relativeOffset)
+            {
+                position = (int)entry;
+                return true;
+            }
         }
 
         position = 0;
         return false;
+    }
+
+    [InlineArray(Count)]
+    private struct Entries
+    {
+        private ulong _first;
     }
 }

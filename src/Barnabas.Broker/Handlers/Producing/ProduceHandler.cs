@@ -105,24 +105,23 @@ internal sealed class ProduceHandler(
         var nowMs = NowMs;
         var acksError = view.Acks is < -1 or > 1 ? ErrorCode.InvalidRequiredAcks : ErrorCode.None;
         var transaction = new ProduceTransactionState(view, verifier);
-        var localReplicas = partitions.LocalReplicas;
         var failure = ErrorCode.None;
         string? failureMessage = null;
         var permissions = GetPermissions(work.Request);
+        FindReplicas(view, work);
         var cursor = view.Cursor();
+        var next = 0;
         while (cursor.NextTopic())
         {
-            var known = view.Version >= ProduceOperation.FirstVersionById
-                ? localReplicas.TryFind(cursor.TopicId, out var topic)
-                : localReplicas.TryFind(cursor.TopicName, out topic);
-            var isDenied = permissions is not null && (topic?.Name ?? work.GetTopicName(cursor)) is { } name
+            var isDenied = permissions is not null
+                && work.GetTopicName(cursor.PartitionCount > 0 ? work.Parts[next] : null, cursor) is { } name
                 && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, name);
             while (cursor.NextPartition())
             {
-                var part = work.AddPart();
+                var part = work.Parts[next++];
+                work.PrefetchAfter(next);
                 var records = work.Body.Slice(cursor.RecordsOffset, Math.Max(0, cursor.RecordsLength));
                 var frame = BatchFrame.Read(records, view.Version);
-                part.Replica = known ? topic!.Find(cursor.Partition) : null;
                 if (failure == ErrorCode.None && (frame.FailsRequest || IsUnauthorizedTransaction(frame, view, permissions)))
                 {
                     failure = frame.FailsRequest ? frame.Error : ErrorCode.TransactionalIdAuthorizationFailed;
@@ -166,6 +165,23 @@ internal sealed class ProduceHandler(
             foreach (var part in work.Parts)
             {
                 part.Reject(failure, failureMessage);
+            }
+        }
+    }
+
+    // This is a pass of its own, so that the processor can load each replica while it looks up the following ones.
+    private void FindReplicas(in ProduceRequestView view, ProduceOperation work)
+    {
+        var localReplicas = partitions.LocalReplicas;
+        var cursor = view.Cursor();
+        while (cursor.NextTopic())
+        {
+            _ = view.Version >= ProduceOperation.FirstVersionById
+                ? localReplicas.TryFind(cursor.TopicId, out var topic)
+                : localReplicas.TryFind(cursor.TopicName, out topic);
+            while (cursor.NextPartition())
+            {
+                (work.AddPart().Replica = topic?.Find(cursor.Partition))?.Prefetch(0);
             }
         }
     }

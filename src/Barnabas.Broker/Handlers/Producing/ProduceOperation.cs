@@ -78,9 +78,23 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         return part;
     }
 
+    /// <summary>Starts loading what the validation of the appends from this index on will read into the processor's cache.</summary>
+    public void PrefetchAfter(int index)
+    {
+        if (index + 6 < Parts.Count)
+        {
+            Parts[index + 6].Replica?.Prefetch(1);
+            if (Parts[index + 2].Replica is { } replica)
+            {
+                CpuCache.Prefetch(replica.State.Config, 192);
+                CpuCache.Prefetch(replica.Partition.Topic, 0);
+            }
+        }
+    }
+
     /// <summary>Returns the topic name of an append, or null if the request has an unknown topic ID.</summary>
-    public string? GetTopicName(PartitionAppend part, in ProduceCursor cursor) =>
-        part.Replica?.Partition.Topic ?? GetTopicName(cursor);
+    public string? GetTopicName(PartitionAppend? part, in ProduceCursor cursor) =>
+        part?.Replica?.Partition.Topic ?? GetTopicName(cursor);
 
     /// <summary>Returns the name of the cursor's topic, or null for an unknown topic ID.</summary>
     public string? GetTopicName(in ProduceCursor cursor) =>
