@@ -129,6 +129,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
                 _repair = target.IsController ? null : () => { };
                 break;
             case Mistake.RestoreControllers:
+                world.MayInstallForkedSnapshot = world.TakesSnapshots;
                 Array.ForEach(most, host => host.Stop(Random.Chance(0.5)));
                 Array.ForEach(most, host => Replace(host, _backups[host]));
                 break;
@@ -217,8 +218,11 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         world.OpenAll();
         if (_lagging is { IsBroker: true } lagging)
         {
+            // The broker may have caught up since, so only the partitions that stay offline while it runs get an unclean election.
+            world.RunFor(1000);
+            var offline = world.ListOffline();
             lagging.Stop(isClean: true);
-            world.Retry(world.TryElectUnclean, "an unclean election");
+            world.Retry(() => world.TryElectUnclean(offline), "an unclean election");
             world.OpenAll();
         }
 

@@ -139,9 +139,30 @@ internal sealed class OperatorWorld
     /// <summary>
     /// Requests an unclean election of every partition without a leader. Returns false if no controller handled the request.
     /// </summary>
-    public bool TryElectUnclean() => Array.Find(Brokers, host => host.IsOpen) is { } broker
-        && Call<ElectLeadersResponse>(broker, new ElectLeadersRequest { ElectionType = 1, TopicPartitions = null, TimeoutMs = 900 })
+    public bool TryElectUnclean() => TryElectUnclean(null);
+
+    /// <summary>Requests an unclean election for some partitions, or for all if the list is null.</summary>
+    public bool TryElectUnclean(List<ElectLeadersRequest.TopicPartitionsData>? partitions) =>
+        Array.Find(Brokers, host => host.IsOpen) is { } broker
+        && Call<ElectLeadersResponse>(broker, new ElectLeadersRequest { ElectionType = 1, TopicPartitions = partitions, TimeoutMs = 900 })
             is { ErrorCode: ErrorCode.None };
+
+    /// <summary>Returns the partitions without a leader, according to a running broker.</summary>
+    public List<ElectLeadersRequest.TopicPartitionsData> ListOffline() =>
+    [
+        .. Brokers.First(host => host.IsOpen).Node!.Image.Topics.All.OrderBy(topic => topic.Name, StringComparer.Ordinal)
+            .Select(topic => new ElectLeadersRequest.TopicPartitionsData
+            {
+                Topic = topic.Name,
+                Partitions = [.. Enumerable.Range(0, topic.Partitions.Length).Where(index => topic.Partitions[index].Leader < 0)],
+            }),
+    ];
+
+    /// <summary>
+    /// Whether a node may receive the snapshot of a forked history. No check can always recognize one, so the node keeps the partitions
+    /// that the snapshot lacks as stray directories.
+    /// </summary>
+    public bool MayInstallForkedSnapshot { get; set; }
 
     /// <summary>Creates a topic on the running brokers and writes to it. Returns whether both succeeded.</summary>
     public bool TryAddTopic(string name, int maxReplicas = int.MaxValue)
