@@ -26,7 +26,7 @@ internal sealed partial class Publication(string root)
         ("Resident memory when idle", "start", Metric.Memory),
         ("Broker CPU time per GB produced, 100-byte records", "small", Metric.Cpu),
         ("Broker CPU time per GB produced, 1 kB records, idempotent", "idempotent", Metric.Cpu),
-        ("Broker CPU time per GB produced to 1,024 topics", "topics-1024", Metric.Cpu),
+        ("Broker CPU time per GB produced to 256 topics", "topics-256", Metric.Cpu),
         ("Broker CPU time per GB consumed, one consumer", "read", Metric.Cpu),
         ("End-to-end latency at 10,000 records per second, p99", "steady", Metric.P99),
         ("Records per second, acknowledged after fsync", "fsync", Metric.Rate),
