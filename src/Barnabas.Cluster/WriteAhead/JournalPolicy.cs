@@ -15,7 +15,7 @@ internal struct JournalPolicy
     /// <summary>The number of small writes in one turn from which one journal write is cheaper.</summary>
     public const int MinWritesPerTurn = 3;
 
-    private const int MinWritesPerSecond = 32, MinEntriesToJudge = 256, MinEntriesPerWriteBack = 2;
+    private const int MinWritesPerSecond = 32, MinSampleEntries = 256, MinEntriesPerWriteBack = 2;
     private const long WindowUs = 1_000_000, PauseUs = 30_000_000;
     private long _windowEndUs, _pauseEndUs;
     private int _writes;
@@ -35,10 +35,10 @@ internal struct JournalPolicy
     /// <summary>Whether the shard has stopped using the journal for small writes, because the cache did not combine them.</summary>
     public readonly bool IsPaused(long nowUs) => nowUs < _pauseEndUs;
 
-    /// <summary>Judges the cache after it was emptied, by the entries and write-backs since the last time.</summary>
+    /// <summary>Pauses the shard if the cache combined too few entries per write-back since it was last emptied.</summary>
     public void OnCacheEmptied((int Entries, int WriteBacks) counts, long nowUs)
     {
-        if (counts.Entries >= MinEntriesToJudge && counts.Entries < counts.WriteBacks * MinEntriesPerWriteBack)
+        if (counts.Entries >= MinSampleEntries && counts.Entries < counts.WriteBacks * MinEntriesPerWriteBack)
         {
             _pauseEndUs = nowUs + PauseUs;
         }

@@ -3,8 +3,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.LogManagement.FileCaching;
 
 /// <summary>
-/// Numbers the syncs of one file system, so that a file can tell whether a sync has covered its last change, and so that concurrent callers
-/// share a sync. Thread-safe.
+/// Numbers the syncs of one file system, so that a file can check whether a sync has covered its last change, and so that concurrent
+/// callers share a sync. Thread-safe.
 /// </summary>
 internal sealed class FileSystemSync(IFileSystem fileSystem) : IDisposable
 {

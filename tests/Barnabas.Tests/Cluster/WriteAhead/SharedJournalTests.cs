@@ -222,7 +222,7 @@ public sealed class SharedJournalTests
     }
 
     [Fact]
-    public void Records_are_not_acknowledged_by_the_sync_of_a_later_file()
+    public void Flush_during_a_checkpoint_completes_with_the_old_file_synced()
     {
         using var fixture = new JournalFixture(JournalMode.On, partitions: 1, new LogConfig { FlushMessages = 3 });
         fixture.Turn(fixture.Replicas[0].Flushes.FlushSoon);
