@@ -7,9 +7,9 @@ namespace Barnabas.Broker.Config;
 /// <summary>Reads the settings of the <see cref="InternalTopics"/> from a node's configuration. Stateless.</summary>
 internal static class InternalTopicSettings
 {
-    /// <summary>Returns the replication that the controller maintains for each internal topic that has coordinators.</summary>
+    /// <summary>Returns the replication that the controller maintains for each internal topic.</summary>
     public static IReadOnlyList<InternalTopic> GetReplication(BrokerConfig config) =>
-        [.. InternalTopics.All.Where(topic => topic.HasCoordinator).Select(topic => GetReplication(config, topic))];
+        [.. InternalTopics.All.Select(topic => GetReplication(config, topic))];
 
     /// <summary>Returns the CreateTopics entry for an internal topic in a cluster with this number of brokers.</summary>
     public static CreateTopicsRequest.CreatableTopic Describe(BrokerConfig config, InternalTopicDefinition topic, int brokerCount)

@@ -107,7 +107,7 @@ public sealed class AutoTopicCreator(
 
     private CreateTopicsRequest.CreatableTopic Describe(string name)
     {
-        if (InternalTopics.Find(name) is not { HasCoordinator: true } topic)
+        if (InternalTopics.Find(name) is not { } topic)
         {
             return new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 };
         }

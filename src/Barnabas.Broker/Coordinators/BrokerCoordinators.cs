@@ -2,17 +2,22 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Broker.Node;
+using Barnabas.Broker.Shares;
+using Barnabas.Cluster.Shares.State;
 
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
-/// A broker's group and transaction coordinators. Create it before the first log is opened, so that it sees every replica. Immutable.
+/// A broker's group, transaction and share coordinators. Create it before the first log is opened, so that it sees every replica.
+/// Immutable.
 /// </summary>
 internal sealed class BrokerCoordinators
 {
     public BrokerCoordinators(BrokerStageDependencies dependencies)
     {
         ProducerIds = new ProducerIdAllocator(dependencies.Admin.Controller, dependencies.Config.NodeId, dependencies.BrokerEpoch);
+        Shares = CreateShareCoordinators(dependencies);
+        ShareState = new ShareStateClient(Shares, dependencies.Config.NodeId, dependencies.ShareStateBrokers, dependencies.AutoTopics);
         Groups = new GroupCoordinators(
             dependencies.Logs.Replicas.Table,
             dependencies.Quorum.Publisher,
@@ -47,6 +52,7 @@ internal sealed class BrokerCoordinators
             dependencies.Config.Transactions.MaxAddPartitionWaitMs);
         dependencies.Logs.Replicas.Changed += Groups.OnReplica;
         dependencies.Logs.Replicas.Changed += Transactions.OnReplica;
+        dependencies.Logs.Replicas.Changed += Shares.OnReplica;
     }
 
     public ProducerIdAllocator ProducerIds { get; }
@@ -55,6 +61,11 @@ internal sealed class BrokerCoordinators
 
     public TransactionCoordinators Transactions { get; }
 
+    public ShareCoordinators Shares { get; }
+
+    /// <summary>Reaches the share coordinator of any share partition.</summary>
+    public ShareStateClient ShareState { get; }
+
     public TransactionVerifier Verifier { get; }
 
     /// <summary>Fails the waiting requests with NOT_COORDINATOR.</summary>
@@ -62,5 +73,23 @@ internal sealed class BrokerCoordinators
     {
         Groups.Stop();
         Transactions.Stop();
+        ShareState.Stop();
+        Shares.Stop();
     }
+
+    private static ShareCoordinators CreateShareCoordinators(BrokerStageDependencies dependencies) => new(
+        dependencies.Logs.Replicas.Table,
+        dependencies.Quorum.Publisher,
+        new ShareCoordinatorConfig(
+            dependencies.Config.Int("share.coordinator.snapshot.update.records.per.snapshot"),
+            dependencies.Config.Int("share.coordinator.write.timeout.ms"),
+            dependencies.Config.Int("share.coordinator.cold.partition.snapshot.interval.ms"),
+            dependencies.Config.Int("share.coordinator.state.topic.prune.interval.ms")),
+        new Lazy<Loop>(() => new Loop("share-loading", dependencies.Threads.Background, dependencies.Clock)),
+        message => dependencies.Log.Error("shares", message))
+    {
+        Progress = message => dependencies.Log.Info("shares", message),
+        IsLowOnMemory = dependencies.IsLowOnMemory,
+        HasValidSession = dependencies.HasValidSession,
+    };
 }

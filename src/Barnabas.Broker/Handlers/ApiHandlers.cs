@@ -15,12 +15,16 @@ using Barnabas.Broker.Handlers.Metadata;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Broker.Handlers.Raft;
+using Barnabas.Broker.Handlers.Shares;
 using Barnabas.Broker.Handlers.Transactions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Shares;
+using Barnabas.Broker.Shares.Wire;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers;
 
@@ -36,6 +40,8 @@ internal sealed record BrokerHandlerDependencies
     public required GroupCoordinators Groups { get; init; }
 
     public required TransactionCoordinators Transactions { get; init; }
+
+    public required ShareCoordinators ShareCoordinators { get; init; }
 
     /// <summary>Verifies with the coordinator that a partition belongs to a producer's ongoing transaction.</summary>
     public required TransactionVerifier Verifier { get; init; }
@@ -163,6 +169,11 @@ internal static class ApiHandlers
         Both(admin => new AddRaftVoterHandler(admin)),
         Both(admin => new RemoveRaftVoterHandler(admin)),
         Controller(admin => new UpdateRaftVoterHandler(admin)),
+        ShareState(new InitializeStateWire()),
+        ShareState(new ReadStateWire()),
+        ShareState(new WriteStateWire()),
+        ShareState(new DeleteStateWire()),
+        ShareState(new ReadSummaryWire()),
         Both(admin => new UnregisterControllerHandler(admin)),
     ];
 
@@ -184,6 +195,11 @@ internal static class ApiHandlers
     }
 
     private static Api Broker(Func<BrokerHandlerDependencies, IRequestHandler> create) => new(create, null);
+
+    private static Api ShareState<TRequest, TResponse>(ShareStateWire<TRequest, TResponse> wire)
+        where TRequest : IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse> =>
+            Broker(node => new ShareStateHandler<TRequest, TResponse>(wire, node.ShareCoordinators));
 
     private static Api Controller(Func<AdminContext, IRequestHandler> create) => new(null, create);
 

@@ -65,6 +65,12 @@ internal sealed class BrokerStage
             HasValidSession = () => lifecycle.HasValidSession,
             FindAddress = FindAddress,
             Brokers = new BrokerConnections(peers, FindAddress),
+            ShareStateBrokers = new BrokerConnections(peers, FindAddress),
+            AutoTopics = new AutoTopicCreator(
+                metadata.Admin.Controller, metadata.Admin.Quorum, () => metadata.Live.Broker, metadata.Admin.WhenPartitionsReady)
+            {
+                OnAttempt = new TopicCreationWarnings(dependencies.Log, () => metadata.Live.Broker).Record,
+            },
         };
         _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
         MetricsConnections = new BrokerConnections(peers, FindAddress);
@@ -129,14 +135,10 @@ internal sealed class BrokerStage
             Directories = _dependencies.Logs.Directories,
             Groups = Coordinators.Groups,
             Transactions = Coordinators.Transactions,
+            ShareCoordinators = Coordinators.Shares,
             Verifier = Coordinators.Verifier,
             ProducerIds = Coordinators.ProducerIds,
-            AutoTopics = new AutoTopicCreator(
-                _dependencies.Admin.Controller, _dependencies.Quorum, () => _dependencies.Live.Broker,
-                _dependencies.Admin.WhenPartitionsReady)
-            {
-                OnAttempt = new TopicCreationWarnings(_dependencies.Log, () => _dependencies.Live.Broker).Record,
-            },
+            AutoTopics = _dependencies.AutoTopics,
             DeletedTopics = deletedTopics,
             FetchSessions = new FetchSessionCache(
                 _dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),

@@ -1,6 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement;
@@ -31,6 +32,12 @@ internal sealed record BrokerStageDependencies(
 
     /// <summary>The connections to other brokers that coordinators use.</summary>
     public required BrokerConnections Brokers { get; init; }
+
+    /// <summary>The connections to the share coordinators of other brokers.</summary>
+    public required BrokerConnections ShareStateBrokers { get; init; }
+
+    /// <summary>Creates missing topics automatically.</summary>
+    public required AutoTopicCreator AutoTopics { get; init; }
 
     /// <summary>Returns a broker's inter-broker address, or null if it is unknown.</summary>
     public required Func<int, HostAndPort?> FindAddress { get; init; }

@@ -11,6 +11,9 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
 {
     private readonly Dictionary<int, PeerConnection> _connections = [];
 
+    /// <summary>The loop that owns the connections.</summary>
+    public Loop Loop => shared.Loop;
+
     /// <summary>
     /// Sends a request to a broker. <paramref name="done"/> runs on the connections' loop, with null if the request fails or times out.
     /// </summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.Transactions;
 
 namespace Barnabas.Cluster.Controller;
@@ -13,8 +14,8 @@ public sealed record InternalTopicDefinition
     /// <summary>The feature that depends on the topic, as a plural noun for messages: "consumer groups".</summary>
     public required string Feature { get; init; }
 
-    /// <summary>The FindCoordinator key type of the topic's coordinators; null if Barnabas has none and never creates the topic.</summary>
-    public sbyte? CoordinatorKeyType { get; init; }
+    /// <summary>The FindCoordinator key type of the topic's coordinators.</summary>
+    public required sbyte CoordinatorKeyType { get; init; }
 
     /// <summary>The broker configuration key for the number of partitions.</summary>
     public required string PartitionsKey { get; init; }
@@ -30,9 +31,6 @@ public sealed record InternalTopicDefinition
 
     /// <summary>The topic configuration that the topic is always created with.</summary>
     public ImmutableArray<(string Key, string Value)> FixedConfigs { get; init; } = [];
-
-    /// <summary>Whether Barnabas runs coordinators on the topic, and therefore creates it and maintains its replication factor.</summary>
-    public bool HasCoordinator => CoordinatorKeyType is not null;
 }
 
 /// <summary>The table of internal topics, which only brokers may write to. Immutable.</summary>
@@ -63,14 +61,17 @@ public static class InternalTopics
         FixedConfigs = [("cleanup.policy", "compact"), ("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")],
     };
 
-    /// <summary>Stores the state of share groups. Exists in clusters that also run Kafka brokers, or once did.</summary>
+    /// <summary>Stores the state of share partitions. It is never compacted, because the updates of a partition share one key.</summary>
     public static InternalTopicDefinition ShareGroupState { get; } = new()
     {
-        Name = "__share_group_state",
+        Name = SharePartitionKey.StateTopic,
         Feature = "share groups",
+        CoordinatorKeyType = 2,
         PartitionsKey = "share.coordinator.state.topic.num.partitions",
         ReplicationFactorKey = "share.coordinator.state.topic.replication.factor",
         SegmentBytesKey = "share.coordinator.state.topic.segment.bytes",
+        MinIsrKey = "share.coordinator.state.topic.min.isr",
+        FixedConfigs = [("cleanup.policy", "delete"), ("compression.type", "producer"), ("retention.ms", "-1")],
     };
 
     /// <summary>All internal topics. Every name starts with two underscores.</summary>

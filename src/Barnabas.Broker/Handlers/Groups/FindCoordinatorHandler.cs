@@ -2,21 +2,22 @@ using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
 /// <summary>
-/// Returns the broker that leads the internal partition of a group or transactional ID. The first request creates the internal topic and
-/// waits until the coordinator is available, because a client that reaches its coordinator too early may give up.
+/// Returns the broker that leads the internal partition of a group, transactional ID or share partition. The first request creates the
+/// internal topic and waits until the coordinator is available, because a client that reaches its coordinator too early may give up.
 /// </summary>
 /// <param name="metadata">Provides the partition leaders.</param>
 /// <param name="prepareTopic">Creates an internal topic if it is missing, and runs an action once it is usable.</param>
 internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<string, Action> prepareTopic)
     : MessageHandler<FindCoordinatorRequest>(ApiKey.FindCoordinator)
 {
-    private const short FirstVersionWithManyKeys = 4;
+    private const short FirstVersionWithManyKeys = 4, FirstVersionWithShareKeys = 6;
     private const sbyte ShareKey = 2;
 
     // These messages match Kafka's, because some clients display them.
@@ -28,8 +29,8 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     /// <inheritdoc/>
     protected override void Handle(Request request, FindCoordinatorRequest message)
     {
-        var isEmpty = request.ApiVersion >= FirstVersionWithManyKeys && message.CoordinatorKeys.Count == 0;
-        if (isEmpty || GetCoordinatorTopic(message.KeyType) is not { } topic)
+        var keys = request.ApiVersion >= FirstVersionWithManyKeys ? message.CoordinatorKeys : [message.Key];
+        if (!keys.Exists(key => IsValid(request, message.KeyType, key)) || GetCoordinatorTopic(message.KeyType) is not { } topic)
         {
             Respond(request, message);
         }
@@ -40,6 +41,9 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     }
 
     private static string? GetCoordinatorTopic(sbyte keyType) => InternalTopics.FindByCoordinatorKeyType(keyType)?.Name;
+
+    private static bool IsValid(Request request, sbyte keyType, string key) =>
+        keyType != ShareKey || (request.ApiVersion >= FirstVersionWithShareKeys && SharePartitionKey.TryParse(key, out _));
 
     private void Respond(Request request, FindCoordinatorRequest message)
     {
@@ -67,7 +71,7 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     }
 
     private FindCoordinatorResponse.Coordinator Find(Request request, sbyte keyType, string key) =>
-        GetCoordinatorTopic(keyType) is { } topic ? Find(request, key, topic)
+        IsValid(request, keyType, key) && GetCoordinatorTopic(keyType) is { } topic ? Find(request, key, topic)
         : NotFound(key, ErrorCode.InvalidRequest, keyType == ShareKey ? "" : InvalidRequestText);
 
     private FindCoordinatorResponse.Coordinator Find(Request request, string key, string topicName)

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker.Shares.Wire;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Security.Authorization;
@@ -151,6 +152,11 @@ internal static class ApiRules
             error => new AllocateProducerIdsResponse { ErrorCode = error }),
         [ApiKey.AssignReplicasToDirs] = InterNode<AssignReplicasToDirsRequest>(
             error => new AssignReplicasToDirsResponse { ErrorCode = error }),
+        [ApiKey.InitializeShareGroupState] = ShareState(new InitializeStateWire()),
+        [ApiKey.ReadShareGroupState] = ShareState(new ReadStateWire()),
+        [ApiKey.WriteShareGroupState] = ShareState(new WriteStateWire()),
+        [ApiKey.DeleteShareGroupState] = ShareState(new DeleteStateWire()),
+        [ApiKey.ReadShareGroupStateSummary] = ShareState(new ReadSummaryWire()),
     });
 
     /// <summary>Returns the rule for an API, which must have one.</summary>
@@ -186,6 +192,11 @@ internal static class ApiRules
 
     private static ApiRule InterNode<TRequest>(Func<ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => Cluster<TRequest>(ClusterAction, (_, error) => createErrorResponse(error));
+
+    private static ApiRule ShareState<TRequest, TResponse>(ShareStateWire<TRequest, TResponse> wire)
+        where TRequest : IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse> =>
+            Cluster<TRequest>(ClusterAction, (request, error) => wire.CreateErrorResponse(request, new(error, Denials.GetMessage(error))));
 
     private static RequestAuthorization AuthorizeCluster<TRequest>(
         Permissions permissions, AclOperationCode operation, TRequest request, Func<TRequest, ErrorCode, IMessage> createErrorResponse) =>

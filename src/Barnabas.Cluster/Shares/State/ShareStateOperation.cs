@@ -1,0 +1,121 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Messages;
+
+namespace Barnabas.Cluster.Shares.State;
+
+/// <summary>
+/// Initializes, reads, writes or deletes the state of one share partition. The error messages are Kafka's, because its brokers and tools
+/// display them. Created on any thread, then owned by the coordinator's loop.
+/// </summary>
+public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareStateResult> reply)
+    : CoordinatorRequest<ShareCoordinator, ShareStateRecord, ShareCoordinatorConfig, ShareStateResult>(reply)
+{
+    private static readonly ShareStateResult NegativePartition = Invalid("The partition id cannot be a negative number."),
+        NegativeLeaderEpoch = Invalid("The leader epoch cannot be a negative number."),
+        NegativeStateEpoch = Invalid("The state epoch cannot be a negative number."),
+        UninitializedRead = Invalid("Read operation on uninitialized share partition not allowed."),
+        UninitializedWrite = Invalid("Write operation on uninitialized share partition not allowed."),
+        UnknownPartition = new(ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition."),
+        FencedLeader = new(ErrorCode.FencedLeaderEpoch, "The leader epoch in the request is older than the epoch on the broker."),
+        FencedState = new(ErrorCode.FencedStateEpoch, "The coordinator rejected the request because the state epoch did not match."),
+        EmptySummary = new(ErrorCode.None) { StartOffset = -1 };
+
+    private LoopTimer? _timeout;
+
+    /// <inheritdoc/>
+    public override void Decide(ShareCoordinator stateMachine, Decision<ShareStateRecord> decision, long nowMs)
+    {
+        var entry = stateMachine.FindEntry(request.Key);
+        Response = Validate(entry) ?? (stateMachine.IsInMetadata(request.Key) ? Apply(stateMachine, entry, decision, nowMs) : UnknownPartition);
+
+        // The high watermark stops while the ISR is too small, and the caller must not wait for that long.
+        _timeout = new LoopTimer(stateMachine.Loop, () => Finish(ErrorCode.RequestTimedOut));
+        _timeout.Set(stateMachine.Config.WriteTimeoutMs);
+    }
+
+    /// <inheritdoc/>
+    protected override ShareStateResult CreateErrorResponse(ErrorCode error) => new(error, error switch
+    {
+        ErrorCode.NotCoordinator => "This is not the correct coordinator.",
+        ErrorCode.CoordinatorLoadInProgress => "The coordinator is loading and hence can't process requests.",
+        ErrorCode.CoordinatorNotAvailable => "The coordinator is not available.",
+        _ => $"The share coordinator cannot store the state: {error.ProtocolName()}.",
+    });
+
+    /// <inheritdoc/>
+    protected override void OnCommitted() => _timeout?.Cancel();
+
+    /// <inheritdoc/>
+    protected override void OnWriteFailed(ErrorCode error) => _timeout?.Cancel();
+
+    private static ShareStateResult Invalid(string message) => new(ErrorCode.InvalidRequest, message);
+
+    private ShareStateResult? Validate(ShareCoordinator.Entry? entry)
+    {
+        var isWrite = request.Api == ApiKey.WriteShareGroupState;
+        var hasLeaderEpoch = isWrite || request.Api == ApiKey.ReadShareGroupState;
+        var hasStateEpoch = isWrite || request.Api == ApiKey.InitializeShareGroupState;
+        return request.Key.Partition < 0 ? NegativePartition
+            : hasLeaderEpoch && request.LeaderEpoch < 0 ? NegativeLeaderEpoch
+            : hasStateEpoch && request.StateEpoch < 0 ? NegativeStateEpoch
+            : entry is null ? (isWrite ? UninitializedWrite : hasLeaderEpoch ? UninitializedRead : null)
+            : hasLeaderEpoch && request.LeaderEpoch < entry.HighestLeaderEpoch ? FencedLeader
+            : hasStateEpoch && request.StateEpoch < entry.State.StateEpoch ? FencedState
+            : null;
+    }
+
+    private ShareStateResult Apply(ShareCoordinator coordinator, ShareCoordinator.Entry? entry, Decision<ShareStateRecord> decision, long nowMs)
+    {
+        var state = entry?.State;
+        switch (request.Api)
+        {
+            case ApiKey.InitializeShareGroupState:
+                var initial = new ShareState(request.StateEpoch, LeaderEpoch: 0, request.StartOffset, request.StartOffset == -1 ? -1 : 0, []);
+                decision.Add(new(request.Key, initial with { SnapshotEpoch = state?.SnapshotEpoch + 1 ?? 0, CreatedMs = nowMs, WrittenMs = nowMs }));
+                return ShareStateResult.Success;
+            case ApiKey.WriteShareGroupState:
+                decision.Add(CreateRecord(coordinator, entry!, CreateUpdate(state!), nowMs));
+                return ShareStateResult.Success;
+            case ApiKey.ReadShareGroupState when request.LeaderEpoch != state!.LeaderEpoch:
+                decision.Add(CreateRecord(coordinator, entry!, state with { LeaderEpoch = request.LeaderEpoch }, nowMs));
+                break;
+            case ApiKey.DeleteShareGroupState when state is not null:
+                decision.Add(new(request.Key, null));
+                return ShareStateResult.Success;
+        }
+
+        return state is null ? EmptySummary : new ShareStateResult(ErrorCode.None)
+        {
+            StateEpoch = state.StateEpoch,
+            LeaderEpoch = state.LeaderEpoch,
+            StartOffset = state.StartOffset,
+            DeliveryCompleteCount = state.DeliveryCompleteCount,
+            Ranges = state.Ranges,
+        };
+    }
+
+    // A delayed write must not move the start offset back, because the ranges below it are already forgotten.
+    private ShareState CreateUpdate(ShareState state)
+    {
+        var isDelayed = request.StartOffset != -1 && request.StartOffset < state.StartOffset && request.StateEpoch == state.StateEpoch;
+        var startOffset = isDelayed || request.StartOffset == -1 ? state.StartOffset : request.StartOffset;
+        return state with
+        {
+            StateEpoch = request.StateEpoch,
+            StartOffset = startOffset,
+            DeliveryCompleteCount = isDelayed ? state.DeliveryCompleteCount : request.DeliveryCompleteCount,
+            Ranges = StoredRanges.Merge([], request.Ranges, startOffset),
+        };
+    }
+
+    // An update record has no state epoch, so a higher one needs a snapshot.
+    private ShareStateRecord CreateRecord(ShareCoordinator coordinator, ShareCoordinator.Entry entry, ShareState update, long nowMs) =>
+        entry.UpdateCount < coordinator.Config.UpdatesPerSnapshot && update.StateEpoch == entry.State.StateEpoch
+            ? new ShareStateRecord(request.Key, update, IsUpdate: true)
+            : new ShareStateRecord(request.Key, entry.State.Apply(update) with
+            {
+                StateEpoch = update.StateEpoch, SnapshotEpoch = update.SnapshotEpoch + 1, CreatedMs = nowMs, WrittenMs = nowMs,
+            });
+}
