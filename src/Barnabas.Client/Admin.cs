@@ -26,7 +26,8 @@ public sealed class Admin : IAsyncDisposable, IDisposable
         Topics = new TopicAdmin(calls);
         Configs = new ConfigAdmin(calls);
         Cluster = new ClusterAdmin(calls);
-        Groups = new GroupAdmin(calls);
+        ShareGroups = new ShareGroupAdmin(calls);
+        Groups = new GroupAdmin(calls, ShareGroups);
         Transactions = new TransactionAdmin(calls);
         Replicas = new ReplicaAdmin(calls);
         Quorum = new QuorumAdmin(calls);
@@ -46,8 +47,11 @@ public sealed class Admin : IAsyncDisposable, IDisposable
     /// <summary>Describes the cluster and its brokers, and manages feature levels.</summary>
     public ClusterAdmin Cluster { get; }
 
-    /// <summary>Manages consumer groups, their members and their offsets.</summary>
+    /// <summary>Manages groups of every type, their members and their offsets.</summary>
     public GroupAdmin Groups { get; }
+
+    /// <summary>Manages the start offsets of share groups.</summary>
+    public ShareGroupAdmin ShareGroups { get; }
 
     /// <summary>Inspects and aborts transactions, and describes producers.</summary>
     public TransactionAdmin Transactions { get; }

@@ -105,6 +105,9 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         return distinct.Length == 1 ? distinct[0] : ErrorCode.None;
     }
 
+    /// <summary>Returns the first error that calls for a retry, or NONE. Only for requests that are safe to repeat as a whole.</summary>
+    public static ErrorCode FindTransientError(IEnumerable<ErrorCode> errors) => errors.FirstOrDefault(IsTransient);
+
     /// <summary>Runs one request per item concurrently. Returns all results, or throws an exception that lists the failed items.</summary>
     public static async Task<IReadOnlyList<TResult>> ForEachAsync<TItem, TResult>(IEnumerable<TItem> items, Func<TItem, Task<TResult>> send)
         where TItem : notnull

@@ -18,7 +18,7 @@ public enum ConfigKind : sbyte
     /// <summary>A client metrics subscription.</summary>
     ClientMetrics = 16,
 
-    /// <summary>A consumer group.</summary>
+    /// <summary>A consumer, share or streams group.</summary>
     Group = 32,
 }
 

@@ -1,11 +1,12 @@
 using System.ComponentModel;
+using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Manages consumer groups, their members and their offsets. Immutable.</summary>
+/// <summary>Manages classic, consumer, share and streams groups, their members and their offsets. Immutable.</summary>
 public sealed class GroupAdmin
 {
     /// <summary>The last version of OffsetCommit and OffsetFetch that identifies topics by name.</summary>
@@ -15,8 +16,9 @@ public sealed class GroupAdmin
     private const short FirstVersionWithGroupList = 8;
 
     private readonly AdminCalls _calls;
+    private readonly ShareGroupAdmin _shares;
 
-    internal GroupAdmin(AdminCalls calls) => _calls = calls;
+    internal GroupAdmin(AdminCalls calls, ShareGroupAdmin shares) => (_calls, _shares) = (calls, shares);
 
     /// <summary>Lists all groups, sorted by ID.</summary>
     /// <exception cref="AdminException">Some brokers did not return their groups.</exception>
@@ -41,7 +43,7 @@ public sealed class GroupAdmin
             })];
     }
 
-    /// <summary>Describes a group, its members and their assignments.</summary>
+    /// <summary>Describes a group of any type, its members and their assignments.</summary>
     /// <exception cref="BarnabasException">The group does not exist.</exception>
     public Task<GroupInfo> DescribeAsync(string group, CancellationToken cancel = default) =>
         GroupDescriptions.DescribeAsync(_calls, group, _calls.Begin(cancel));
@@ -58,45 +60,49 @@ public sealed class GroupAdmin
         return new BrokerInfo(found.NodeId, found.Host, found.Port, null, IsFenced: false);
     }
 
-    /// <summary>Returns the committed offsets of a group.</summary>
-    public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(
-        string group, CancellationToken cancellationToken = default) =>
-        GetOffsetsAsync(group, _calls.Begin(cancellationToken));
+    /// <summary>Returns the committed offsets of a group, or the start offsets of a share group.</summary>
+    public async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(
+        string group, CancellationToken cancellationToken = default)
+    {
+        var deadline = _calls.Begin(cancellationToken);
+        var committed = await GetCommittedOffsetsAsync(group, deadline).ConfigureAwait(false);
+        return committed.Count == 0 && await IsShareGroupAsync(group, deadline).ConfigureAwait(false)
+            ? ToGroupOffsets(await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false))
+            : committed;
+    }
 
     /// <summary>Returns the lag of a group for each committed or assigned partition, sorted by topic and partition.</summary>
     /// <exception cref="BarnabasException">The group does not exist.</exception>
     public async Task<IReadOnlyList<GroupLag>> GetLagAsync(string group, CancellationToken cancellationToken = default)
     {
         var deadline = _calls.Begin(cancellationToken);
-        var described = GroupDescriptions.DescribeAsync(_calls, group, deadline);
-        var committed = await GetOffsetsAsync(group, deadline).ConfigureAwait(false);
-        var owners = new Dictionary<TopicPartition, GroupMemberInfo>();
-        foreach (var member in (await described.ConfigureAwait(false)).Members)
-        {
-            foreach (var partition in member.Partitions)
-            {
-                owners[partition] = member;
-            }
-        }
-
-        TopicPartition[] partitions = [.. committed.Keys.Union(owners.Keys).Order()];
+        var described = await GroupDescriptions.DescribeAsync(_calls, group, deadline).ConfigureAwait(false);
+        var shared = described.Kind == GroupKind.Share ? await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false) : null;
+        var committed = shared is null ? await GetCommittedOffsetsAsync(group, deadline).ConfigureAwait(false) : ToGroupOffsets(shared);
+        var owners = described.Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
+            .ToLookup(each => each.partition, each => each.member);
+        TopicPartition[] partitions = [.. (shared?.Keys ?? committed.Keys).Union(owners.Select(owner => owner.Key)).Order()];
         var view = await _calls.GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline)
             .ConfigureAwait(false);
         TopicPartition[] withLeader = [.. partitions.Where(
             partition => view.Topics[partition.Topic].Partitions.ElementAtOrDefault(partition.Partition) is { Leader: >= 0 })];
         var startsTask = _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Earliest), deadline);
         var ends = await _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline,
-            readsCommitted: true).ConfigureAwait(false);
+            readsCommitted: shared is null).ConfigureAwait(false);
         var starts = await startsTask.ConfigureAwait(false);
         return [.. partitions.Select(partition => new GroupLag(
             partition, committed.GetValueOrDefault(partition)?.Offset, ends.TryGetValue(partition, out var found) ? found.Offset : null,
-            owners.GetValueOrDefault(partition))
+            owners[partition].FirstOrDefault())
         {
-            Start = starts.GetValueOrDefault(partition).Offset,
+            Start = starts.GetValueOrDefault(partition).Offset, ShareLag = shared?.GetValueOrDefault(partition)?.Lag,
+            ShareMembers = shared is null ? null : [.. owners[partition]],
         })];
     }
 
-    /// <summary>Overwrites committed offsets of a group. The group must have no members.</summary>
+    /// <summary>
+    /// Overwrites committed offsets of a group, or start offsets of a share group. The group must have no members. A group that does not
+    /// exist is created as a classic group.
+    /// </summary>
     /// <exception cref="AdminException">Some offsets were not changed.</exception>
     public async Task SetOffsetsAsync(
         string group, IReadOnlyDictionary<TopicPartition, GroupOffset> offsets, CancellationToken cancel = default)
@@ -113,10 +119,19 @@ public sealed class GroupAdmin
                 })],
             })],
         };
+        var deadline = _calls.Begin(cancel);
         var reply = await _calls.SendAsync<OffsetCommitResponse>(
             GetCoordinatorTarget(group), request,
             response => AdminCalls.GetSharedError(response.Topics.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
-            _calls.Begin(cancel), LastVersionWithTopicNames).ConfigureAwait(false);
+            deadline, LastVersionWithTopicNames).ConfigureAwait(false);
+        if (reply.Topics.SelectMany(topic => topic.Partitions).Any(each => each.ErrorCode == ErrorCode.GroupIdNotFound)
+            && await IsShareGroupAsync(group, deadline).ConfigureAwait(false))
+        {
+            await _shares.SetOffsetsAsync(group, offsets.ToDictionary(each => each.Key, each => each.Value.Offset), deadline)
+                .ConfigureAwait(false);
+            return;
+        }
+
         var failures = new AdminFailureCollector();
         foreach (var topic in reply.Topics)
         {
@@ -126,7 +141,10 @@ public sealed class GroupAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Deletes committed offsets of a group. No member may be subscribed to their topics.</summary>
+    /// <summary>
+    /// Deletes committed offsets of a group. No member may be subscribed to their topics. A share group must have no members, and the
+    /// partitions must include all of its offsets in each of their topics.
+    /// </summary>
     /// <exception cref="AdminException">Some offsets were not deleted.</exception>
     public async Task DeleteOffsetsAsync(string group, IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default)
     {
@@ -140,9 +158,16 @@ public sealed class GroupAdmin
                     partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition })],
             })],
         };
+        var deadline = _calls.Begin(cancel);
         var reply = await _calls.SendAsync<OffsetDeleteResponse>(
-            GetCoordinatorTarget(group), request, group, response => (response.ErrorCode, null), _calls.Begin(cancel))
-            .ConfigureAwait(false);
+            GetCoordinatorTarget(group), request, response => response.ErrorCode, deadline).ConfigureAwait(false);
+        if (reply.ErrorCode == ErrorCode.GroupIdNotFound && await IsShareGroupAsync(group, deadline).ConfigureAwait(false))
+        {
+            await DeleteShareOffsetsAsync(group, partitions, deadline).ConfigureAwait(false);
+            return;
+        }
+
+        AdminFailureCollector.ThrowIf(group, reply.ErrorCode);
         var failures = new AdminFailureCollector();
         foreach (var topic in reply.Topics)
         {
@@ -200,7 +225,27 @@ public sealed class GroupAdmin
 
     private static RequestTarget.Coordinator GetCoordinatorTarget(string group) => new(CoordinatorKind.Group, group);
 
-    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, Deadline deadline)
+    private static Dictionary<TopicPartition, GroupOffset> ToGroupOffsets(IReadOnlyDictionary<TopicPartition, ShareGroupOffset> offsets) =>
+        offsets.Where(each => each.Value.StartOffset is not null)
+            .ToDictionary(each => each.Key, each => new GroupOffset(each.Value.StartOffset!.Value));
+
+    private async Task<bool> IsShareGroupAsync(string group, Deadline deadline) =>
+        await GroupDescriptions.FindShareGroupAsync(_calls, GetCoordinatorTarget(group), deadline).ConfigureAwait(false) is not null;
+
+    private async Task DeleteShareOffsetsAsync(string group, IReadOnlyCollection<TopicPartition> partitions, Deadline deadline)
+    {
+        var topics = partitions.Select(partition => partition.Topic).ToHashSet();
+        var known = ToGroupOffsets(await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false)).Keys;
+        foreach (var omitted in known.Where(partition => topics.Contains(partition.Topic)).Except(partitions))
+        {
+            AdminFailureCollector.ThrowIf(
+                group, ErrorCode.InvalidRequest, $"A share group's offsets are deleted by topic, and the request omits {omitted}");
+        }
+
+        await _shares.DeleteOffsetsAsync(group, topics, deadline).ConfigureAwait(false);
+    }
+
+    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetCommittedOffsetsAsync(string group, Deadline deadline)
     {
         var reply = await _calls.SendAsync<OffsetFetchResponse>(
             GetCoordinatorTarget(group),

@@ -73,6 +73,9 @@ public sealed record GroupInfo(string Id, GroupKind Kind, GroupState State, stri
 
     /// <summary>The group epoch for which the target assignment was computed. Null for a classic group.</summary>
     public int? AssignmentEpoch { get; init; }
+
+    /// <summary>The topology of a streams group. Null for other types, and before the first member has joined.</summary>
+    public StreamsTopology? Topology { get; init; }
 }
 
 /// <summary>A member of a group.</summary>
@@ -80,14 +83,18 @@ public sealed record GroupInfo(string Id, GroupKind Kind, GroupState State, stri
 /// <param name="InstanceId">The <c>group.instance.id</c> of a static member, or null.</param>
 /// <param name="ClientId">The member's <c>client.id</c>.</param>
 /// <param name="Host">The address from which the member connects.</param>
-/// <param name="Partitions">The current assignment.</param>
+/// <param name="Partitions">The current assignment. Members of a share group can have the same partition. In a streams group, these are
+/// the input partitions of the active tasks.</param>
 public sealed record GroupMemberInfo(string Id, string? InstanceId, string ClientId, string Host, IReadOnlyList<TopicPartition> Partitions)
 {
     /// <summary>The member epoch. Null in a classic group.</summary>
     public int? Epoch { get; init; }
 
-    /// <summary>The target assignment. Null in a classic group.</summary>
+    /// <summary>The target assignment. Null in a classic group and in a share group.</summary>
     public IReadOnlyList<TopicPartition>? Target { get; init; }
+
+    /// <summary>The process and the tasks of a member of a streams group. Null in other groups.</summary>
+    public StreamsMemberInfo? Streams { get; init; }
 }
 
 /// <summary>A committed offset.</summary>
@@ -101,16 +108,27 @@ public sealed record GroupOffset(long Offset, string Metadata = "")
 
 /// <summary>The lag of a group in one partition.</summary>
 /// <param name="Partition">The partition.</param>
-/// <param name="Committed">The committed offset, or null if there is none.</param>
-/// <param name="End">The last stable offset, or null if the partition was deleted or has no leader.</param>
-/// <param name="Member">The member that owns the partition, or null.</param>
+/// <param name="Committed">The committed offset or the start offset of a share group, or null if there is none.</param>
+/// <param name="End">The last stable offset or, for a share group, the high watermark. Null if the partition was deleted or has no
+/// leader.</param>
+/// <param name="Member">The member that owns the partition, or null. In a share group, the first of <see cref="Members"/>.</param>
 public sealed record GroupLag(TopicPartition Partition, long? Committed, long? End, GroupMemberInfo? Member)
 {
     /// <summary>
     /// The number of offsets from <see cref="Committed"/> to <see cref="End"/>, excluding offsets before the log start offset. Null if
-    /// either property is null.
+    /// either property is null. In a share group, accepted and archived offsets are excluded too.
     /// </summary>
-    public long? Lag => (End, Committed) is ({ } end, { } committed) ? Math.Max(end - Math.Max(committed, Start), 0) : null;
+    public long? Lag => (End, Committed) is ({ } end, { } committed)
+        ? Math.Min(Math.Max(end - Math.Max(committed, Start), 0), ShareLag ?? long.MaxValue)
+        : null;
+
+    /// <summary>The members that are assigned the partition. Only a share group can have more than one.</summary>
+    public IReadOnlyList<GroupMemberInfo> Members => ShareMembers ?? (Member is null ? [] : [Member]);
+
+    /// <summary>The lag that the coordinator of a share group reports, which includes offsets that retention has deleted.</summary>
+    internal long? ShareLag { get; init; }
+
+    internal IReadOnlyList<GroupMemberInfo>? ShareMembers { get; init; }
 
     /// <summary>The log start offset.</summary>
     internal long Start { get; init; }

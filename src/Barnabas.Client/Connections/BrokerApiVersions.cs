@@ -53,6 +53,8 @@ internal sealed class BrokerApiVersions
         ApiKey.DescribeTopicPartitions or ApiKey.ConsumerGroupDescribe => "Kafka 4.0 or later",
         ApiKey.ConsumerGroupHeartbeat => "Kafka 4.0 or later; with older brokers, set group.protocol=classic",
         ApiKey.ListConfigResources => "Kafka 4.1 or later",
+        ApiKey.ShareGroupHeartbeat or ApiKey.ShareFetch or ApiKey.ShareAcknowledge or ApiKey.DescribeShareGroupOffsets
+            or ApiKey.AlterShareGroupOffsets or ApiKey.DeleteShareGroupOffsets => "Kafka 4.2 or later",
         ApiKey.UnregisterController => "Kafka 4.4 or later",
         _ => "Kafka 2.8 or later",
     };
