@@ -232,8 +232,17 @@ public abstract class ClientOptions
         }
     }
 
+    /// <summary>Writes on the thread pool, because the console can block and the client's loop must not.</summary>
+    private static void WarnOnConsole(string warning) =>
+        ThreadPool.UnsafeQueueUserWorkItem(static text => Console.Error.WriteLine($"Barnabas.Client: {text}"), warning, preferLocal: false);
+
+    /// <summary>Returns the connection settings of a consumer, whose warnings go to standard error by default.</summary>
+    internal ConnectionSettings ToConsumerConnectionSettings() => ToConnectionSettings(OnWarning is null ? WarnOnConsole : Warn);
+
     /// <summary>Validates the options, and copies those that connections use.</summary>
-    internal ConnectionSettings ToConnectionSettings()
+    internal ConnectionSettings ToConnectionSettings() => ToConnectionSettings(Warn);
+
+    private ConnectionSettings ToConnectionSettings(Action<string> warn)
     {
         if (!BrokerAddress.TryParseList(BootstrapServers, out var bootstrap, out var invalid))
         {
@@ -244,7 +253,7 @@ public abstract class ClientOptions
 
         foreach (var warning in _unknownKeys.Concat(_warnings.Values.OfType<string>()))
         {
-            Warn(warning);
+            warn(warning);
         }
 
         return new ConnectionSettings
@@ -252,7 +261,7 @@ public abstract class ClientOptions
             Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
             MaxIdleMs = MaxConnectionIdleMs, ReconnectBackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MaxMetadataAgeMs = MaxMetadataAgeMs,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects,
+            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects,
             OnDataLoss = ReportDataLoss,
             OnInformation = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };

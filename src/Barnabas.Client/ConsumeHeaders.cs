@@ -53,8 +53,13 @@ public readonly struct ConsumeHeaders
         Count = count;
     }
 
+    private ConsumeHeaders(int count, ReadOnlyMemory<byte> record) => (_record, Count) = (record, count);
+
     /// <summary>The number of headers.</summary>
     public int Count { get; }
+
+    /// <summary>Refers to the headers of an encoded record whose bytes never change.</summary>
+    internal static ConsumeHeaders FromRecord(ReadOnlyMemory<byte> record, int count) => count == 0 ? default : new(count, record);
 
     /// <summary>Gets the value of the last header with a name. Returns false if there is none.</summary>
     /// <exception cref="InvalidOperationException">The headers are no longer valid.</exception>

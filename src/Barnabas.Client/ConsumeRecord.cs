@@ -55,6 +55,12 @@ public readonly struct ConsumeRecord<TKey, TValue>
     public int LeaderEpoch { get; }
 
     /// <summary>
+    /// How often a share group has delivered the record, including this delivery. After a leader change, the count can be too low. It is 0
+    /// for an ordinary consumer.
+    /// </summary>
+    public int DeliveryCount { get; init; }
+
+    /// <summary>
     /// The timestamp in Unix milliseconds, or -1 for none. The topic's <c>message.timestamp.type</c> decides whether the producer or the
     /// broker sets it.
     /// </summary>
@@ -70,8 +76,8 @@ public readonly struct ConsumeRecord<TKey, TValue>
     public TValue Value { get; }
 
     /// <summary>
-    /// The headers. When records are read one at a time, the headers are valid only until the next record is requested. In batches and
-    /// handlers, they are copies and stay valid.
+    /// The headers. When records are read one at a time, the headers are valid only until the next record is requested. In batches, in
+    /// handlers and from a share consumer, they are copies and stay valid.
     /// </summary>
     public ConsumeHeaders Headers { get; }
 
@@ -85,7 +91,7 @@ public readonly struct ConsumeRecord<TKey, TValue>
 
     /// <summary>Returns a copy with another key and value, for example after deserializing raw bytes.</summary>
     public ConsumeRecord<TOtherKey, TOtherValue> With<TOtherKey, TOtherValue>(TOtherKey key, TOtherValue value) =>
-        new(Run, Offset, LeaderEpoch, TimestampMs, key, value, Headers);
+        new(Run, Offset, LeaderEpoch, TimestampMs, key, value, Headers) { DeliveryCount = DeliveryCount };
 
     /// <summary>
     /// Returns partition, offset, key and value, such as <c>orders-0@7: key=42, value=a book</c>. Long text is shortened.

@@ -34,9 +34,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <exception cref="NotSupportedException">A type has no built-in deserializer.</exception>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
         : this(
-            options.ToSettings(),
-            options.OnWarning is null ? options.ToConnectionSettings() with { OnWarning = WarnOnConsole } : options.ToConnectionSettings(),
-            options.RebalanceListener, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
+            options.ToSettings(), options.ToConsumerConnectionSettings(), options.RebalanceListener, keys ?? Serdes.For<TKey>(),
+            values ?? Serdes.For<TValue>())
     {
     }
 
@@ -276,10 +275,6 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 
     /// <summary>The blocking form of <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
-
-    /// <summary>Writes on the thread pool, because the console can block and the client's loop must not.</summary>
-    private static void WarnOnConsole(string warning) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static text => Console.Error.WriteLine($"Barnabas.Client: {text}"), warning, preferLocal: false);
 
     private static void Validate(TopicPartition topicPartition, string parameter)
     {

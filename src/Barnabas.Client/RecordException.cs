@@ -1,10 +1,11 @@
 using Barnabas.Base;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client;
 
 /// <summary>
 /// A fetched record is corrupt or cannot be deserialized. The consumer stays positioned at it. To skip it, seek to <see cref="NextOffset"/>
-/// and read again.
+/// and read again. A share consumer passes this exception to <see cref="ShareConsumerOptions.OnUnreadableRecord"/> instead.
 /// </summary>
 public sealed class RecordException : BarnabasException
 {
@@ -32,4 +33,11 @@ public sealed class RecordException : BarnabasException
 
     /// <summary>The raw value, or null if the record has none or its whole batch is unreadable.</summary>
     public byte[]? Value { get; init; }
+
+    /// <summary>Creates the exception for a key or a value whose deserializer threw.</summary>
+    internal static RecordException FromDeserializer(TopicPartition partition, long offset, in Record record, Type type, Exception error) =>
+        new(partition, offset, offset + 1, $"The {type.Name} cannot be deserialized: {error.Message}", error)
+        {
+            Key = record.Key.ToArray(), Value = record.Value.ToArray(),
+        };
 }

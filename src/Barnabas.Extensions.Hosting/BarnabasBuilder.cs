@@ -83,11 +83,7 @@ public sealed class BarnabasBuilder
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddRecordHandler<TKey, TValue>(groupId, topic, configure, services => async (record, cancellationToken) =>
-        {
-            await using var scope = services.CreateAsyncScope();
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(record, cancellationToken).ConfigureAwait(false);
-        });
+        return AddRecordHandler(groupId, topic, configure, CreateScopedHandler<TKey, TValue, THandler>);
     }
 
     /// <summary>Registers a hosted consumer that passes each record to a delegate.</summary>
@@ -164,6 +160,61 @@ public sealed class BarnabasBuilder
             CreateDeserializer<TKey, TValue>(services), forwarder, CreateLogger(services, "Barnabas.Consumer")).HandleAsync);
     }
 
+    /// <summary>
+    /// Registers a singleton <see cref="ShareConsumer{TKey,TValue}"/>, also as <see cref="IShareConsumer{TKey,TValue}"/>, for a service
+    /// that runs its own read loop.
+    /// </summary>
+    /// <param name="configure">Changes the configured options, for example to set the group.</param>
+    /// <param name="serviceKey">The key for <c>[FromKeyedServices]</c>, which distinguishes consumers of the same types, or null.</param>
+    public BarnabasBuilder AddShareConsumer<TKey, TValue>(Action<ShareConsumerOptions>? configure = null, object? serviceKey = null)
+    {
+        _services.AddKeyedSingleton(serviceKey, (services, _) =>
+        {
+            var options = _settings.CreateShareConsumerOptions(CreateLogger(services, "Barnabas.Consumer"));
+            configure?.Invoke(options);
+            return new ShareConsumer<TKey, TValue>(options, services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>());
+        });
+        _services.AddKeyedSingleton<IShareConsumer<TKey, TValue>>(serviceKey, (services, _) => Resolve(services));
+        _services.AddSingleton(new RegisteredClient(services => Resolve(services).Client));
+        return this;
+
+        ShareConsumer<TKey, TValue> Resolve(IServiceProvider services) =>
+            services.GetRequiredKeyedService<ShareConsumer<TKey, TValue>>(serviceKey);
+    }
+
+    /// <summary>
+    /// Registers a hosted share consumer that passes each record to a handler class, in a new service scope. A record is accepted when the
+    /// handler returns, rejected when it throws <see cref="RejectRecordException"/>, and released after any other exception.
+    /// </summary>
+    /// <param name="groupId">The share group.</param>
+    /// <param name="topic">The topic, or a comma-separated list of topics.</param>
+    /// <param name="configure">Sets the concurrency and the consumer's options.</param>
+    public BarnabasBuilder AddShareConsumer<
+        TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        string groupId, string topic, Action<ShareHandlingOptions>? configure = null)
+        where THandler : class, IRecordHandler<TKey, TValue>
+    {
+        _services.TryAddScoped<THandler>();
+        return AddShareHandler(groupId, topic, configure, CreateScopedHandler<TKey, TValue, THandler>);
+    }
+
+    /// <summary>Registers a hosted share consumer that passes each record to a delegate.</summary>
+    /// <param name="groupId">The share group.</param>
+    /// <param name="topic">The topic, or a comma-separated list of topics.</param>
+    /// <param name="handle">The handler, with the contract of <see cref="IRecordHandler{TKey,TValue}.HandleAsync"/>.</param>
+    /// <param name="configure">Sets the concurrency and the consumer's options.</param>
+    public BarnabasBuilder AddShareConsumer<TKey, TValue>(
+        string groupId, string topic, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        Action<ShareHandlingOptions>? configure = null) => AddShareHandler(groupId, topic, configure, _ => handle);
+
+    private static Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> CreateScopedHandler<TKey, TValue, THandler>(
+        IServiceProvider services)
+        where THandler : class, IRecordHandler<TKey, TValue> => async (record, cancellationToken) =>
+        {
+            await using var scope = services.CreateAsyncScope();
+            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(record, cancellationToken).ConfigureAwait(false);
+        };
+
     private static ILogger CreateLogger(IServiceProvider services, string name) =>
         services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
 
@@ -189,6 +240,23 @@ public sealed class BarnabasBuilder
                 (record, cancellationToken) => handle([deserializer.Deserialize(record)], cancellationToken),
                 (records, cancellationToken) => handle(Array.ConvertAll(records, deserializer.Deserialize), cancellationToken));
         });
+
+    private BarnabasBuilder AddShareHandler<TKey, TValue>(
+        string groupId, string topic, Action<ShareHandlingOptions>? configure,
+        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler)
+    {
+        _services.AddSingleton<IHostedService>(services =>
+        {
+            var logger = CreateLogger(services, "Barnabas.Consumer");
+            var options = new ShareHandlingOptions(_settings.CreateShareConsumerOptions(logger));
+            options.Consumer.GroupId = groupId;
+            configure?.Invoke(options);
+            return new HostedShareConsumer<TKey, TValue>(
+                topic, options, createHandler(services), services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>(),
+                services.GetRequiredService<BarnabasHealthCheck>(), logger);
+        });
+        return this;
+    }
 
     private BarnabasBuilder AddHostedConsumer(
         string groupId, string topic, Action<HandlingOptions>? configure,

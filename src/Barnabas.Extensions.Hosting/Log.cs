@@ -52,4 +52,10 @@ internal static partial class Log
 
     [LoggerMessage(14, LogLevel.Warning, "{Partition} at offset {Offset} is not a check, and is skipped. Subscribe only to check topics")]
     public static partial void NotACheck(ILogger logger, string partition, long offset);
+
+    [LoggerMessage(15, LogLevel.Warning, "{Partition} at offset {Offset} has failed in delivery {DeliveryCount}, and is released")]
+    public static partial void Released(ILogger logger, string partition, long offset, int deliveryCount, Exception error);
+
+    [LoggerMessage(16, LogLevel.Error, "{Partition} at offset {Offset} is rejected, and is not delivered again")]
+    public static partial void Rejected(ILogger logger, string partition, long offset, Exception error);
 }

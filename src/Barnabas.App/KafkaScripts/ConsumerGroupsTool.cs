@@ -132,6 +132,7 @@ internal static class ConsumerGroupsTool
             JavaStyleError? groupError = null;
             try
             {
+                await DescribeAsync(admin, groups[0], cancellationToken).ConfigureAwait(false);
                 await admin.Groups.DeleteOffsetsAsync(groups[0], known, cancellationToken).ConfigureAwait(false);
             }
             catch (AdminException exception) when (exception.Failures is [var single] && single.Item == groups[0])
@@ -163,6 +164,15 @@ internal static class ConsumerGroupsTool
             output.WriteLine();
             table.Write(output);
         };
+    }
+
+    /// <summary>Describes a classic or consumer group. Kafka has separate tools for the other types.</summary>
+    /// <exception cref="InvalidDataException">The group is a share group or a streams group.</exception>
+    public static async Task<GroupInfo> DescribeAsync(Admin admin, string id, CancellationToken cancellationToken)
+    {
+        var group = await admin.Groups.DescribeAsync(id, cancellationToken).ConfigureAwait(false);
+        return group.Kind is not (GroupKind.Share or GroupKind.Streams) ? group
+            : throw new InvalidDataException($"Group {id} is not a consumer group. Use 'barnabas group' for share and streams groups.");
     }
 
     // Omits groups of other protocols, such as Kafka Connect.

@@ -20,7 +20,7 @@ internal static class GroupDescriber
         {
             foreach (var id in groups)
             {
-                var group = await admin.Groups.DescribeAsync(id, cancellationToken).ConfigureAwait(false);
+                var group = await ConsumerGroupsTool.DescribeAsync(admin, id, cancellationToken).ConfigureAwait(false);
                 var table = view is ["members"] ? Members(group, arguments.Has("verbose"))
                     : view is ["state"] ? await StateAsync(admin, group, arguments.Has("verbose"), cancellationToken).ConfigureAwait(false)
                     : await OffsetsAsync(admin, group, arguments.Has("verbose"), cancellationToken).ConfigureAwait(false);

@@ -148,7 +148,7 @@ internal static class GroupOffsetReset
     {
         try
         {
-            return (await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).State;
+            return (await ConsumerGroupsTool.DescribeAsync(admin, group, cancellationToken).ConfigureAwait(false)).State;
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
         {

@@ -10,7 +10,7 @@ namespace Barnabas.App.Output;
 /// </summary>
 internal sealed unsafe partial class StandardOutput : Stream
 {
-    private const int Descriptor = 1, Interrupted = 4, BrokenPipe = 32, GetDescriptorFlags = 1, CloseOnExec = 1;
+    private const int Descriptor = 1, Interrupted = 4, BrokenPipe = 32, GetDescriptorFlags = 1, CloseOnExec = 1, LinuxPipeSize = 1032;
     private const short PollOut = 4, PollError = 8, PollHangUp = 16;
     private const nuint LinuxUnreadBytes = 0x541b;
     private const int WindowsHandle = -11, WindowsBrokenPipe = 109, WindowsNoData = 232;
@@ -33,8 +33,9 @@ internal sealed unsafe partial class StandardOutput : Stream
     {
         get
         {
+            // Only a pipe has a pipe size. For a file, the count would be the bytes that other processes have appended.
             var count = 0;
-            return OperatingSystem.IsLinux() && !_wasClosed && Console.IsOutputRedirected
+            return OperatingSystem.IsLinux() && !_wasClosed && Control(Descriptor, LinuxPipeSize) > 0
                 && DeviceControl(Descriptor, LinuxUnreadBytes, &count) == 0 && count > 0;
         }
     }

@@ -63,6 +63,24 @@ internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
         }
     }
 
+    /// <summary>Blocks until the reader of a pipe has taken all output. Returns immediately for other outputs.</summary>
+    /// <exception cref="BrokenPipeException">The reader has exited without reading all of it.</exception>
+    public void WaitUntilRead(CancellationToken cancellationToken)
+    {
+        const int yields = 200, maxSleepMs = 20;
+        for (var polls = 0L; output is StandardOutput { HasUnreadBytes: true } pipe; polls++)
+        {
+            if (pipe.IsBroken && pipe.HasUnreadBytes)
+            {
+                throw new BrokenPipeException();
+            }
+
+            // A waiting reader takes the bytes within microseconds. A busy reader is polled less and less often.
+            cancellationToken.ThrowIfCancellationRequested();
+            Thread.Sleep((int)Math.Min(polls < yields ? 0 : 1 + ((polls - yields) / 10), maxSleepMs));
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose() => output.Dispose();
 }

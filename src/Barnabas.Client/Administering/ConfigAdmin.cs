@@ -14,7 +14,11 @@ public sealed class ConfigAdmin
 
     /// <summary>Returns all configuration entries of a resource, sorted by name.</summary>
     /// <exception cref="BarnabasException">The resource does not exist.</exception>
-    public async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(ConfigResource resource, CancellationToken cancel = default)
+    public Task<IReadOnlyList<ConfigEntry>> DescribeAsync(ConfigResource resource, CancellationToken cancel = default) =>
+        DescribeAsync(resource, broker: null, cancel);
+
+    /// <summary>Returns the configuration of a resource as one broker knows it, or as any broker does.</summary>
+    internal async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(ConfigResource resource, int? broker, CancellationToken cancel)
     {
         var request = new DescribeConfigsRequest
         {
@@ -22,7 +26,7 @@ public sealed class ConfigAdmin
             IncludeSynonyms = true,
         };
         var reply = await _calls.SendAsync<DescribeConfigsResponse>(
-            GetTarget(resource, RequestTarget.Any), request, $"{resource}",
+            GetTarget(resource, broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any), request, $"{resource}",
             response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
             _calls.Begin(cancel))
             .ConfigureAwait(false);

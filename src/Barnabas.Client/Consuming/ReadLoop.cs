@@ -282,12 +282,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         {
             _cursor.Unread();
             _cursor.Run.UnreadableTo = _cursor.Offset + 1;
-            throw new RecordException(
-                _cursor.Run.TopicPartition, _cursor.Offset, _cursor.Offset + 1,
-                $"The {typeof(T).Name} cannot be deserialized: {error.Message}", error)
-            {
-                Key = record.Key.ToArray(), Value = record.Value.ToArray(),
-            };
+            throw RecordException.FromDeserializer(_cursor.Run.TopicPartition, _cursor.Offset, record, typeof(T), error);
         }
     }
 }

@@ -54,6 +54,14 @@ internal sealed class ClientKeyTable
         return this;
     }
 
+    /// <summary>Adds keys that have no effect, with a warning that ends in <paramref name="advice"/>.</summary>
+    public ClientKeyTable IgnoreWithAdvice(string names, string advice)
+    {
+        Add<ClientOptions>(names, (options, value) => options.SetWarning(value.Key, $"the setting {value.Key} has no effect {advice}"));
+        _ignored.UnionWith(names.Split(' '));
+        return this;
+    }
+
     /// <summary>Adds keys that are unsafe to ignore: any value but an empty or a matching one is rejected.</summary>
     /// <param name="names">Names separated by spaces.</param>
     /// <param name="reason">Why the client cannot honor another value, and what to do.</param>

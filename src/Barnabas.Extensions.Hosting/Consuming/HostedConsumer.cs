@@ -19,6 +19,13 @@ internal sealed class HostedConsumer(
     private readonly Lock _lock = new();
     private Task? _stopped;
 
+    /// <summary>Splits a comma-separated list of topics.</summary>
+    /// <exception cref="ArgumentException">The list is empty.</exception>
+    public static string[] SplitTopics(string topics, string? groupId) =>
+        topics.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) is { Length: > 0 } names
+            ? names
+            : throw new ArgumentException($"The consumer of group {groupId} has no topic. Pass at least one topic name.");
+
     /// <summary>Starts the loops without waiting for a broker.</summary>
     /// <exception cref="ArgumentException">The options are invalid, or contain no bootstrap server.</exception>
     public Task StartAsync(CancellationToken cancellationToken)
@@ -27,12 +34,7 @@ internal sealed class HostedConsumer(
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchSize, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxBatchWait, TimeSpan.Zero);
-        string[] names = topics.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (names.Length == 0)
-        {
-            throw new ArgumentException($"The consumer of group {options.Consumer.GroupId} has no topic. Pass at least one topic name.");
-        }
-
+        var names = SplitTopics(topics, options.Consumer.GroupId);
         options.Backoff?.Validate(options, names);
 
         // Only handled records are committed, which also satisfies enable.auto.offset.store=false.

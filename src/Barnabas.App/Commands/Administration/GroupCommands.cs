@@ -4,16 +4,17 @@ using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.App.Records;
+using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Administration;
 
-/// <summary><c>barnabas group</c>: shows consumer groups and their lag, resets offsets and deletes groups. Stateless.</summary>
+/// <summary><c>barnabas group</c>: shows groups of every type and their lag, resets offsets and deletes groups. Stateless.</summary>
 internal static class GroupCommands
 {
     public static Command CreateCommand() =>
-        new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
+        new("group", "Manage consumer, share and streams groups, and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
     private static Argument<string> CreateGroupArgument() =>
         new Argument<string>("group") { Description = "The group ID" }.CompleteGroups();
@@ -36,21 +37,49 @@ internal static class GroupCommands
     private static Command Describe()
     {
         var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
-        return AdminCommand.Create("describe", "Show the members of a group and their assigned partitions", [name, format],
+        var topology = new Option<bool>("--topology") { Description = "Show the topology of a streams group instead of its members" };
+        return AdminCommand.Create("describe", "Show the members of a group and their partitions or tasks", [name, topology, format],
             async (admin, parsed, cancellationToken) =>
         {
             var group = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancellationToken)
                 .ConfigureAwait(false);
             Console.Error.WriteLine(
                 $"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
-            var table = new Table("member", "instance", "client", "host", "partitions");
-            foreach (var member in group.Members)
-            {
-                table.Add(member.Id, member.InstanceId, member.ClientId, member.Host, string.Join(' ', member.Partitions.Order()));
-            }
-
-            AdminCommand.Print(table, parsed.GetValue(format));
+            AdminCommand.Print(parsed.GetValue(topology) ? TabulateTopology(group) : TabulateMembers(group), parsed.GetValue(format));
         });
+    }
+
+    private static Table TabulateMembers(GroupInfo group)
+    {
+        string[] columns = ["member", "instance", "client", "host", "partitions"];
+        var table = new Table(group.Kind == GroupKind.Streams ? [.. columns, "process", "endpoint", "active", "standby"] : columns);
+        foreach (var member in group.Members)
+        {
+            object?[] cells = [member.Id, member.InstanceId, member.ClientId, member.Host, string.Join(' ', member.Partitions.Order())];
+            table.Add(member.Streams is not { } streams ? cells : [
+                .. cells, streams.ProcessId, streams.Endpoint, string.Join(' ', streams.ActiveTasks),
+                string.Join(' ', streams.StandbyTasks.Concat(streams.WarmupTasks))]);
+        }
+
+        return table;
+    }
+
+    private static Table TabulateTopology(GroupInfo group)
+    {
+        if (group.Kind != GroupKind.Streams)
+        {
+            throw new ArgumentException($"--topology applies only to a streams group, and {group.Id} has another type");
+        }
+
+        var table = new Table("subtopology", "sources", "repartition sources", "repartition sinks", "changelogs");
+        foreach (var part in group.Topology?.Subtopologies ?? [])
+        {
+            table.Add(
+                part.Id, string.Join(' ', part.SourceTopics), string.Join(' ', part.RepartitionSourceTopics),
+                string.Join(' ', part.RepartitionSinkTopics), string.Join(' ', part.ChangelogTopics));
+        }
+
+        return table;
     }
 
     private static Command Lag()
@@ -64,7 +93,8 @@ internal static class GroupCommands
                 .ConfigureAwait(false);
             foreach (var lag in lags.OrderBy(lag => lag.Partition))
             {
-                table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
+                var clients = lag.Member is null ? null : string.Join(' ', lag.Members.Select(member => member.ClientId));
+                table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, clients);
             }
 
             AdminCommand.Print(table, parsed.GetValue(format));
@@ -85,16 +115,19 @@ internal static class GroupCommands
         var to = AdminCommand.CreatePositionOption("--to", "The position at which the group resumes");
         var shift = new Option<long?>(
             "--shift-by") { Description = "Add this number to each committed offset; negative to read again", HelpName = "N" };
-        Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
+        var share = new Option<bool>("--share") { Description = "If the group does not exist, create it as a share group" };
+        Symbol[] symbols = [name, topics, allTopics, partition, to, shift, share, execute];
         return AdminCommand.Create("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
         {
             parsed.RequireOne(topics, allTopics);
             parsed.RequireOne(to, shift);
             var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
+            var isShare = await IsShareGroupAsync(admin, group, parsed.GetValue(share), token).ConfigureAwait(false);
             var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
-            var names = parsed.Has(topics)
-                ? parsed.GetValue(topics)!
-                : [.. committed.Keys.Order().Select(topicPartition => topicPartition.Topic)];
+
+            // A share group also knows the partitions in which it has acknowledged nothing yet.
+            var known = isShare ? (await admin.ShareGroups.GetOffsetsAsync(group, token).ConfigureAwait(false)).Keys : committed.Keys;
+            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. known.Order().Select(topicPartition => topicPartition.Topic)];
             var found = await TopicLookup.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(found, parsed.GetValue(partition));
             var offsets = partitions.Length == 0 ? new Dictionary<TopicPartition, long>() : await (position is null
@@ -116,10 +149,27 @@ internal static class GroupCommands
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
                 var moved = offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value));
-                await admin.Groups.SetOffsetsAsync(group, moved, token).ConfigureAwait(false);
+                await (isShare ? admin.ShareGroups.SetOffsetsAsync(group, offsets, token)
+                    : admin.Groups.SetOffsetsAsync(group, moved, token)).ConfigureAwait(false);
                 Console.Error.WriteLine("moved");
             }
         });
+    }
+
+    /// <summary>Returns whether a group is a share group, or is to be created as one.</summary>
+    /// <exception cref="ArgumentException">A share group is requested, and the group has another type.</exception>
+    private static async Task<bool> IsShareGroupAsync(Admin admin, string group, bool isRequested, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var kind = (await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Kind;
+            return kind == GroupKind.Share || !isRequested ? kind == GroupKind.Share
+                : throw new ArgumentException($"{group} is a {$"{kind}".ToLowerInvariant()} group, not a share group; remove --share");
+        }
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
+        {
+            return isRequested;
+        }
     }
 
     /// <summary>

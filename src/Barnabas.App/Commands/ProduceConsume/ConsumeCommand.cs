@@ -7,6 +7,7 @@ using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 
@@ -61,6 +62,8 @@ internal sealed class ConsumeCommand
         Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
     }.CompleteGroups();
 
+    private readonly ShareConsumption _share = new();
+
     public static Command CreateCommand()
     {
         var self = new ConsumeCommand();
@@ -68,7 +71,7 @@ internal sealed class ConsumeCommand
         var command = new Command("consume", "Print the records of topics")
         {
             self._topics, self._regex, self._from, self._fromBeginning, self._until, self._count, self._exit, self._format, self._delimiter,
-            self._noNewline, self._partition, self._group,
+            self._noNewline, self._partition, self._group, self._share.Share, self._share.Acknowledge,
         };
         ConnectionOptions.Shared.AddTo(command, ClientKinds.Consumer);
         command.SetCheckedAction(self.RunAsync);
@@ -82,6 +85,11 @@ internal sealed class ConsumeCommand
         var write = CreateFormatter(parsed.GetValue(_format), parsed.GetValue(_noNewline) ? "" : parsed.GetValue(_delimiter));
         var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
             ? RecordPosition.Parse(_from.Name, start) : null;
+        if (parsed.GetValue(_share.Share))
+        {
+            return await ShareAsync(parsed, from, write, cancellationToken).ConfigureAwait(false);
+        }
+
         var until = parsed.GetValue(_until) is { } end ? RecordPosition.Parse(_until.Name, end) : null;
         var options = await ConnectionOptions.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
         ApplyFlags(parsed, from, options);
@@ -131,8 +139,23 @@ internal sealed class ConsumeCommand
         return 0;
     }
 
+    private Task<int> ShareAsync(ParseResult parsed, RecordPosition? from, WriteRecord write, CancellationToken cancellationToken)
+    {
+        parsed.RejectTogether(_share.Share, _until);
+        parsed.RejectTogether(_share.Share, _partition);
+        var request = new ShareRequest(
+            parsed.GetValue(_topics)!, parsed.GetValue(_regex), parsed.GetValue(_group), from, parsed.GetValue(_count) ?? long.MaxValue,
+            parsed.GetValue(_exit), write);
+        return _share.RunAsync(parsed, request, cancellationToken);
+    }
+
     private void ApplyFlags(ParseResult parsed, RecordPosition? from, ConsumerOptions options)
     {
+        if (parsed.Has(_share.Acknowledge))
+        {
+            throw new ArgumentException("--acknowledge applies only to a share group; add --share");
+        }
+
         var settings = ConnectionOptions.Shared.GetSettings(parsed);
         var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
         if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
@@ -193,7 +216,13 @@ internal sealed class ConsumeCommand
     {
         try
         {
-            if ((await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Members.Count is > 0 and var members)
+            var described = await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false);
+            if (described.Kind == GroupKind.Share)
+            {
+                throw new ArgumentException($"{group} is a share group; add --share");
+            }
+
+            if (described.Members.Count is > 0 and var members)
             {
                 ErrorOutput.Report(
                     $"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");

@@ -238,18 +238,25 @@ internal sealed class ClusterDiagnosis(Admin admin)
             out var count) ? count : 1;
     }
 
-    private async Task<List<Finding>> CheckGroupsAsync(CancellationToken cancellationToken)
+    internal async Task<List<Finding>> CheckGroupsAsync(CancellationToken cancellationToken)
     {
         var findings = new List<Finding>();
         foreach (var summary in await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
         {
-            if (summary.Kind is not (GroupKind.Classic or GroupKind.Consumer)
-                || summary.State is not (GroupState.Empty or GroupState.Stable))
+            if (summary is { Kind: GroupKind.Streams, State: GroupState.NotReady })
+            {
+                findings.Add(new("groups", $"streams group {summary.Id} is not ready, and runs no tasks: create its source topics, "
+                    + "give co-partitioned topics equal partition counts, and allow it to create its internal topics"));
+            }
+
+            if (summary.Kind == GroupKind.Unknown || summary.State is not (GroupState.Empty or GroupState.Stable))
             {
                 continue;
             }
 
             var group = await admin.Groups.DescribeAsync(summary.Id, cancellationToken).ConfigureAwait(false);
+            findings.AddRange(group.Kind == GroupKind.Share
+                ? await ShareGroupDiagnosis.CheckAsync(admin, group.Id, cancellationToken).ConfigureAwait(false) : []);
             var lags = (await admin.Groups.GetLagAsync(summary.Id, cancellationToken).ConfigureAwait(false)).Where(
                 lag => lag is { Member: null, Lag: > 0 }).ToList();
             if (group.Members.Count == 0 && lags.Count > 0)
@@ -266,7 +273,9 @@ internal sealed class ClusterDiagnosis(Admin admin)
                     + "subscribe one of its consumers to that topic", IsProblem: false));
             }
 
-            if (group.Members.Count(member => member.Partitions.Count == 0) is > 0 and var idle && group.State == GroupState.Stable)
+            // Members of a share group share partitions, and a stream thread without input can hold standby tasks.
+            if (group is { State: GroupState.Stable, Kind: GroupKind.Classic or GroupKind.Consumer }
+                && group.Members.Count(member => member.Partitions.Count == 0) is > 0 and var idle)
             {
                 findings.Add(
                     new("groups", $"{idle} of the {group.Members.Count} members of group {group.Id} {(idle == 1 ? "has" : "have")} "

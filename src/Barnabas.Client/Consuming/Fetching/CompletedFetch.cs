@@ -1,6 +1,7 @@
 using Barnabas.Base.Bytes;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages.Views;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
@@ -44,6 +45,20 @@ internal sealed class CompletedFetch
     public required int EndEpoch { get; init; }
 
     public ReadOnlySpan<byte> Records => _frame.Span.Slice(_recordsPosition, Length);
+
+    /// <summary>Returns the size of the complete batches at the start of fetched data, and the header of the last.</summary>
+    public static int GetCompleteBatchesLength(ReadOnlySpan<byte> records, out RecordBatchHeader last)
+    {
+        var length = 0;
+        last = default;
+        while (RecordBatchHeader.TryRead(records[length..], out var header) && header.SizeBytes <= records.Length - length)
+        {
+            last = header;
+            length += (int)header.SizeBytes;
+        }
+
+        return length;
+    }
 
     /// <summary>Releases the frame. Call it exactly once.</summary>
     public void Release() => _frame.Release();

@@ -4,7 +4,6 @@ using Barnabas.Base.Bytes;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
-using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
@@ -59,7 +58,7 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
             var name = Version == LastVersionWithTopicNames ? Encoding.UTF8.GetString(topics.TopicName) : null;
             while (topics.NextPartition())
             {
-                var length = GetCompleteBatchesLength(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
+                var length = CompletedFetch.GetCompleteBatchesLength(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
 
                 // Brokers always return a complete first batch. Records without one are corrupt, or use a message format from before Kafka
                 // 0.11.
@@ -76,17 +75,4 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
     }
 
     public override void OnAttemptCompleted() => onCompleted(this);
-
-    private static int GetCompleteBatchesLength(ReadOnlySpan<byte> records, out RecordBatchHeader last)
-    {
-        var length = 0;
-        last = default;
-        while (RecordBatchHeader.TryRead(records[length..], out var header) && header.SizeBytes <= records.Length - length)
-        {
-            last = header;
-            length += (int)header.SizeBytes;
-        }
-
-        return length;
-    }
 }

@@ -41,6 +41,9 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
 
     public RecordBatchHeader Batch => _batch;
 
+    /// <summary>The current record in the encoding of a batch.</summary>
+    public ReadOnlySpan<byte> RecordBytes => Records[RecordPosition.._nextRecordPosition];
+
     /// <summary>Returns the timestamp of a record of the current batch in Unix milliseconds, or -1.</summary>
     public long GetTimestamp(in Record record) =>
         _batch.TimestampType == TimestampType.LogAppendTime ? _batch.MaxTimestamp : _batch.BaseTimestamp + record.TimestampDelta;
@@ -89,6 +92,10 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         _nextRecordPosition = RecordPosition;
         _recordsLeft++;
     }
+
+    /// <summary>Skips the rest of the batch for which <see cref="TryNext"/> just threw.</summary>
+    public void SkipCorruptBatch() =>
+        (_nextBatchPosition, _recordsLeft) = (_nextBatchPosition + (_recordsLeft == 0 ? (int)_batch.SizeBytes : 0), 0);
 
     /// <summary>Marks all records that were read as processed.</summary>
     public void MarkProcessed()

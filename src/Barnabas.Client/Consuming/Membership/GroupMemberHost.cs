@@ -120,6 +120,7 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             HeartbeatResponse heartbeat => heartbeat.ErrorCode,
             LeaveGroupResponse leave => leave.ErrorCode,
             ConsumerGroupHeartbeatResponse heartbeat => heartbeat.ErrorCode,
+            ShareGroupHeartbeatResponse heartbeat => heartbeat.ErrorCode,
             _ => ErrorCode.None,
         };
         return error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Client.Consuming.Sharing;
 
 namespace Barnabas.Client.Consuming.Offsets;
 
@@ -35,6 +36,9 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
     public TopicPartition TopicPartition => partition;
 
     public long Start { get; } = start;
+
+    /// <summary>The locks of a share consumer's records, or null for an ordinary consumer.</summary>
+    public Acquisition? Acquisition { get; init; }
 
     /// <summary>The state, which is set on the loop. An invalidated run stays invalid.</summary>
     public RunState State

@@ -1,0 +1,153 @@
+using Barnabas.Client.Serialization;
+using Barnabas.Client.Telemetry;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Client.Consuming.Sharing;
+
+/// <summary>
+/// One read loop over a share consumer's records. Owned by the application code that iterates; a consumer has one at a time.
+/// </summary>
+internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
+{
+    private readonly ShareConsumerCore _core;
+    private readonly IDeserializer<TKey> _keys;
+    private readonly IDeserializer<TValue> _values;
+    private readonly CancellationToken _cancellationToken;
+    private readonly FetchPacer _pacer = new();
+
+    /// <summary>The records that the loop body has, or null if the application acknowledges them itself.</summary>
+    private readonly List<(Acquisition Acquisition, int Index)>? _inProgress;
+
+    private Acquisition? _acquisition;
+    private long _takenMs;
+    private int _delivered;
+
+    /// <summary>Claims the consumer.</summary>
+    /// <inheritdoc cref="ShareConsumerCore.BeginReading" path="/exception"/>
+    public ShareReadLoop(
+        ShareConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ShareAcknowledgementMode mode,
+        CancellationToken cancellationToken)
+    {
+        core.BeginReading();
+        (_core, _keys, _values, _cancellationToken) = (core, keys, values, cancellationToken);
+        _inProgress = mode == ShareAcknowledgementMode.Implicit ? [] : null;
+    }
+
+    /// <summary>The current record, which is valid after a successful move.</summary>
+    public ConsumeRecord<TKey, TValue> Current { get; private set; }
+
+    /// <summary>Accepts the records in progress, and moves to the next record. Returns false when the consumer is disposed.</summary>
+    /// <param name="maxCount">The maximum number of records to fetch, or 0 to end the loop.</param>
+    /// <param name="isPaced">Whether to fetch fewer records while the loop is slow.</param>
+    public async ValueTask<bool> MoveNextAsync(int maxCount, bool isPaced)
+    {
+        // Cancellation comes first, because it may have cut the processing of the records short.
+        _cancellationToken.ThrowIfCancellationRequested();
+        Acknowledge(AcknowledgeType.Accept);
+        while (maxCount > 0)
+        {
+            if (TryMove())
+            {
+                return true;
+            }
+
+            _pacer.OnProcessed(_delivered, Environment.TickCount64 - _takenMs);
+            Detach();
+            _acquisition = await _core.TakeAsync(isPaced ? Math.Min(maxCount, _pacer.Limit) : maxCount).WaitAsync(_cancellationToken)
+                .ConfigureAwait(false);
+            (_takenMs, maxCount) = (Environment.TickCount64, _acquisition is null ? 0 : maxCount);
+        }
+
+        return false;
+    }
+
+    /// <summary>Moves to the next record of the same fetch and partition, without accepting or waiting.</summary>
+    public bool TryMove()
+    {
+        while (!_core.IsClosing && _acquisition is { } acquisition && acquisition.TryDeliver(out var index))
+        {
+            _delivered++;
+            if (TryDeserialize(acquisition, index))
+            {
+                _inProgress?.Add((acquisition, index));
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Ends the loop, and releases the records in progress.</summary>
+    public void Dispose()
+    {
+        Acknowledge(AcknowledgeType.Release);
+        Detach();
+        _core.EndReading();
+    }
+
+    private void Acknowledge(AcknowledgeType type)
+    {
+        for (var i = 0; i < _inProgress?.Count; i++)
+        {
+            _inProgress[i].Acquisition.TryAcknowledge(_inProgress[i].Index, type);
+        }
+
+        _inProgress?.Clear();
+    }
+
+    private void Detach()
+    {
+        if (_delivered > 0)
+        {
+            ClientTelemetry.RecordConsumed(_acquisition!.Run.TopicPartition.Topic, _core.Settings.GroupId, _delivered);
+        }
+
+        (_acquisition, _delivered) = (null, 0);
+    }
+
+    private bool TryDeserialize(Acquisition acquisition, int index)
+    {
+        var acquired = acquisition.Records.Records[index];
+        var bytes = acquisition.Records.GetBytes(acquired);
+        new RecordReader(bytes.Span, 1).TryRead(out var record);
+        var type = typeof(TKey);
+        try
+        {
+            var key = _keys.Deserialize(record.Key.Span, !record.Key.HasValue);
+            type = typeof(TValue);
+            Current = new ConsumeRecord<TKey, TValue>(
+                acquisition.Run, acquired.Offset, acquired.LeaderEpoch, acquired.TimestampMs, key,
+                _values.Deserialize(record.Value.Span, !record.Value.HasValue), ConsumeHeaders.FromRecord(bytes, record.HeaderCount))
+            {
+                DeliveryCount = acquired.DeliveryCount,
+            };
+            return true;
+        }
+        catch (Exception error)
+        {
+            var unreadable = RecordException.FromDeserializer(acquisition.Run.TopicPartition, acquired.Offset, record, type, error);
+            OnUnreadable(acquisition, index, unreadable);
+            return false;
+        }
+    }
+
+    private void OnUnreadable(Acquisition acquisition, int index, RecordException error)
+    {
+        var type = AcknowledgeType.Release;
+        try
+        {
+            if (_core.Settings.OnUnreadableRecord is not { } decide)
+            {
+                _core.Client.Settings.OnWarning($"{error.Message.TrimEnd('.')}. The record is released");
+            }
+            else if (decide(error) is var decided && decided is AcknowledgeType.Accept or AcknowledgeType.Reject)
+            {
+                type = decided;
+            }
+        }
+        finally
+        {
+            acquisition.TryAcknowledge(index, type);
+        }
+    }
+}
