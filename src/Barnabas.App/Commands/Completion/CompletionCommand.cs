@@ -13,7 +13,7 @@ internal static class CompletionCommand
           local word=${COMP_WORDS[COMP_CWORD]} each
           COMPREPLY=()
           while IFS= read -r each; do
-            [[ -n $each && $each == "$word"* ]] && COMPREPLY+=("$(printf %q "$each")")
+            if [[ -n $each && $each == "$word"* ]]; then COMPREPLY+=("$(printf %q "$each")"); fi
           done < <("${COMP_WORDS[0]}" "[suggest:$COMP_POINT]" "$COMP_LINE" 2>/dev/null)
         }
         complete -o default -F _barnabas barnabas
