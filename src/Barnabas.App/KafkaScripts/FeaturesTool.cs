@@ -21,7 +21,8 @@ internal static class FeaturesTool
     private static readonly (string Name, int[] Since)[] Defaults =
     [
         (SupportedFeatures.KRaftVersion, [21]), (SupportedFeatures.TransactionVersion, [24, 24]), (SupportedFeatures.GroupVersion, [22]),
-        (SupportedFeatures.EligibleLeaderReplicas, [26]), ("share.version", [28, 31]), ("streams.version", [29]),
+        (SupportedFeatures.EligibleLeaderReplicas, [26]), (SupportedFeatures.ShareVersion, [28, 31]),
+        (SupportedFeatures.StreamsVersion, [29]),
     ];
 
     public static KafkaTool Create() => new(

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Base;
+using Barnabas.Cluster.Groups.Share;
 
 namespace Barnabas.Broker.Config;
 
@@ -188,54 +189,9 @@ public static class ConfigRules
         return true;
     }
 
-    private static bool IsOffsetReset(string value)
-    {
-        const string Prefix = "by_duration:";
-        return value is "latest" or "earliest"
-            || (value.StartsWith(Prefix, StringComparison.Ordinal) && IsDuration(value.AsSpan(Prefix.Length)));
-    }
-
-    /// <summary>
-    /// Returns whether the text is an ISO 8601 duration in days, hours, minutes and seconds, such as <c>P1DT2H3M4.5S</c>.
-    /// </summary>
-    private static bool IsDuration(ReadOnlySpan<char> text)
-    {
-        if (text.Length < 3 || text[0] != 'P')
-        {
-            return false;
-        }
-
-        text = text[1..];
-        var units = "DTHMS";
-        var parts = 0;
-        while (!text.IsEmpty)
-        {
-            if (text[0] == 'T')
-            {
-                if (!units.Contains('T'))
-                {
-                    return false;
-                }
-
-                units = "HMS";
-                text = text[1..];
-                continue;
-            }
-
-            var digits = text.IndexOfAnyExcept("0123456789.");
-            var unit = digits < 1 ? -1 : units.IndexOf(text[digits]);
-            if (unit < 0 || (units[0] == 'D' && text[digits] != 'D') || (text[digits] != 'S' && text[..digits].Contains('.')))
-            {
-                return false;
-            }
-
-            units = units[(unit + 1)..];
-            text = text[(digits + 1)..];
-            parts++;
-        }
-
-        return parts > 0;
-    }
+    private static bool IsOffsetReset(string value) => value is "latest" or "earliest"
+        || (value.StartsWith(ShareGroupSettings.DurationPrefix, StringComparison.Ordinal)
+            && IsoDuration.ParseMs(value.AsSpan(ShareGroupSettings.DurationPrefix.Length)) is not null);
 
     private static bool IsDigits(ReadOnlySpan<char> text) => !text.IsEmpty && text.IndexOfAnyExceptInRange('0', '9') < 0;
 }

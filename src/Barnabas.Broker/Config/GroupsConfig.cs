@@ -1,6 +1,9 @@
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
+using Barnabas.Cluster.Groups.Share;
+using Barnabas.Cluster.Groups.Streams;
 
 namespace Barnabas.Broker.Config;
 
@@ -19,7 +22,10 @@ public sealed class GroupsConfig
             OffsetsRetentionMs = config.Long("offsets.retention.minutes") * 60_000L,
             OffsetsRetentionCheckIntervalMs = config.Long("offsets.retention.check.interval.ms"),
             OffersConsumerProtocol = config.Items("group.coordinator.rebalance.protocols").Contains("consumer"),
-            Consumer = Consumer(config),
+            OffersStreamsProtocol = config.Items("group.coordinator.rebalance.protocols").Contains("streams"),
+            Consumer = WithMembership(Consumer(config), config, "consumer"),
+            Share = WithMembership(Share(config), config, "share"),
+            Streams = WithMembership(Streams(config), config, "streams"),
         };
         OffsetsTopicPartitions = config.Int(InternalTopics.ConsumerOffsets.PartitionsKey);
     }
@@ -38,19 +44,47 @@ public sealed class GroupsConfig
             AllowsUpgrade = policy is "UPGRADE" or "BIDIRECTIONAL",
             AllowsDowngrade = policy is "DOWNGRADE" or "BIDIRECTIONAL",
             Assignors = [.. config.Items("group.consumer.assignors").Select(GetAssignorName)],
-            MaxGroupSize = config.Int("group.consumer.max.size"),
-            HeartbeatIntervalMs = config.Int("group.consumer.heartbeat.interval.ms"),
-            HeartbeatIntervalBoundsMs = Bounds(config, "heartbeat.interval.ms"),
-            SessionTimeoutMs = config.Int("group.consumer.session.timeout.ms"),
-            SessionTimeoutBoundsMs = Bounds(config, "session.timeout.ms"),
-            AssignmentIntervalMs = config.Int("group.consumer.assignment.interval.ms"),
-            AssignmentIntervalBoundsMs = Bounds(config, "assignment.interval.ms"),
             PatternRefreshIntervalMs = config.Int("group.consumer.regex.refresh.interval.ms"),
         };
     }
 
-    private static (int Min, int Max) Bounds(BrokerConfig config, string key) =>
-        (config.Int($"group.consumer.min.{key}"), config.Int($"group.consumer.max.{key}"));
+    private static ShareGroupConfig Share(BrokerConfig config) => new()
+    {
+        InitializeRetryIntervalMs = config.Int("group.share.initialize.retry.interval.ms"),
+        RecordLockDurationMs = config.Int("group.share.record.lock.duration.ms"),
+        RecordLockDurationBoundsMs = Bounds(config, "share", "record.lock.duration.ms"),
+        DeliveryCountLimit = config.Int("group.share.delivery.count.limit"),
+        DeliveryCountLimitBounds = Bounds(config, "share", "delivery.count.limit"),
+        MaxRecordLocks = config.Int("group.share.partition.max.record.locks"),
+        MaxRecordLocksBounds = Bounds(config, "share", "partition.max.record.locks"),
+        MaxReleaseBackoffMs = config.Int("group.share.max.release.backoff.ms"),
+    };
+
+    private static StreamsGroupConfig Streams(BrokerConfig config) => new()
+    {
+        InitialRebalanceDelayMs = config.Int("group.streams.initial.rebalance.delay.ms"),
+        StandbyReplicas = config.Int("group.streams.num.standby.replicas"),
+        MaxStandbyReplicas = config.Int("group.streams.max.standby.replicas"),
+        RackAwareTags = config.Items("group.streams.rack.aware.assignment.tags"),
+        TaskOffsetIntervalMs = config.Int("group.streams.task.offset.interval.ms"),
+        MinTaskOffsetIntervalMs = config.Int("group.streams.min.task.offset.interval.ms"),
+        AcceptableRecoveryLag = config.Long("group.streams.acceptable.recovery.lag"),
+    };
+
+    private static T WithMembership<T>(T settings, BrokerConfig config, string kind)
+        where T : MembershipConfig => settings with
+        {
+            MaxGroupSize = config.Int($"group.{kind}.max.size"),
+            HeartbeatIntervalMs = config.Int($"group.{kind}.heartbeat.interval.ms"),
+            HeartbeatIntervalBoundsMs = Bounds(config, kind, "heartbeat.interval.ms"),
+            SessionTimeoutMs = config.Int($"group.{kind}.session.timeout.ms"),
+            SessionTimeoutBoundsMs = Bounds(config, kind, "session.timeout.ms"),
+            AssignmentIntervalMs = config.Int($"group.{kind}.assignment.interval.ms"),
+            AssignmentIntervalBoundsMs = Bounds(config, kind, "assignment.interval.ms"),
+        };
+
+    private static (int Min, int Max) Bounds(BrokerConfig config, string kind, string key) =>
+        (config.Int($"group.{kind}.min.{key}"), config.Int($"group.{kind}.max.{key}"));
 
     // Kafka's built-in assignors may also be specified by class name.
     private static string GetAssignorName(string assignor) => assignor switch

@@ -26,6 +26,7 @@ internal sealed class BrokerCoordinators
             dependencies.Randomness.Split(),
             message => dependencies.Log.Error("groups", message))
         {
+            ShareState = ShareState.Send,
             Progress = message => dependencies.Log.Info("groups", message),
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = dependencies.HasValidSession,

@@ -40,6 +40,31 @@ internal sealed class CoordinatorCall
             : null,
     };
 
+    /// <summary>Submits one operation for each group, and completes the request with their results, which keep the groups' order.</summary>
+    public static void SubmitEach<TResult>(
+        Request request, GroupCoordinators coordinators, List<string> groupIds, Func<string, Action<TResult>, GroupRequest<TResult>> create,
+        Func<List<TResult>, IMessage> join)
+        where TResult : class
+    {
+        if (groupIds.Count == 0)
+        {
+            request.Complete(join([]));
+            return;
+        }
+
+        var results = new TResult[groupIds.Count];
+        var call = new CoordinatorCall(request, groupIds.Count, () => join([.. results]));
+        foreach (var (index, id) in groupIds.Index())
+        {
+            var operation = create(id, result =>
+            {
+                results[index] = result;
+                call.OnCompleted();
+            });
+            coordinators.Submit(id, operation, call.OnSubmitted);
+        }
+    }
+
     /// <summary>Reports the response of the only operation. Any thread may call it.</summary>
     public void Respond(IMessage response)
     {

@@ -5,7 +5,9 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.StateMachines;
+
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
@@ -37,6 +39,21 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     /// <summary>Whether the KIP-848 consumer protocol is enabled, both by <c>group.version</c> and by the configuration.</summary>
     public bool IsConsumerProtocolEnabled => Config.OffersConsumerProtocol && Image.Features.GetLevel(SupportedFeatures.GroupVersion) > 0;
 
+    /// <summary>Whether <c>share.version</c> enables share groups.</summary>
+    public bool IsShareProtocolEnabled => Image.Features.GetLevel(SupportedFeatures.ShareVersion) > 0;
+
+    /// <summary>Whether streams groups are enabled, both by <c>streams.version</c> and by the configuration.</summary>
+    public bool IsStreamsProtocolEnabled => Config.OffersStreamsProtocol && Image.Features.GetLevel(SupportedFeatures.StreamsVersion) > 0;
+
+    /// <summary>Reaches the share coordinators. By default, they are unavailable.</summary>
+    public ShareStateSender ShareState { get; init; } = GroupCoordinator.NoShareState;
+
+    /// <summary>The smallest session timeout that a share group can have.</summary>
+    public int MinShareSessionTimeoutMs => Config.Share.SessionTimeoutBoundsMs.Min;
+
+    /// <summary>The smallest session timeout that a streams group can have.</summary>
+    public int MinStreamsSessionTimeoutMs => Config.Streams.SessionTimeoutBoundsMs.Min;
+
     /// <summary>The smallest session timeout that a consumer group can have.</summary>
     public int MinConsumerSessionTimeoutMs => Config.Consumer.SessionTimeoutBoundsMs.Min;
 
@@ -58,7 +75,7 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     {
         // Each partition has its own random number generator, so that the IDs generated in one partition do not depend on another.
         var random = new Randomness(_seed + (ulong)replica.Partition.Partition);
-        var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background);
+        var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background, ShareState);
         var stateMachine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(
             replica, coordinator, new GroupRecordCodec(), errors, _background, _report) { Progress = Progress };
         coordinator.Attach(operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs));

@@ -30,6 +30,8 @@ internal static class InjectedErrorResponses
             ApiKey.ListGroups => new ListGroupsResponse { ErrorCode = error },
             ApiKey.InitProducerId => new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 },
             ApiKey.ConsumerGroupHeartbeat => new ConsumerGroupHeartbeatResponse { ErrorCode = error },
+            ApiKey.ShareGroupHeartbeat => new ShareGroupHeartbeatResponse { ErrorCode = error },
+            ApiKey.StreamsGroupHeartbeat => new StreamsGroupHeartbeatResponse { ErrorCode = error },
             ApiKey.AddPartitionsToTxn => AddPartitionsToTxn(MessageCodec.Decode<AddPartitionsToTxnRequest>(body, version), error),
             ApiKey.AddOffsetsToTxn => new AddOffsetsToTxnResponse { ErrorCode = error },
             ApiKey.TxnOffsetCommit => TxnOffsetCommit(MessageCodec.Decode<TxnOffsetCommitRequest>(body, version), error),

@@ -19,6 +19,7 @@ using Barnabas.Broker.Handlers.Shares;
 using Barnabas.Broker.Handlers.Transactions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Peers;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Shares;
 using Barnabas.Broker.Shares.Wire;
@@ -75,6 +76,9 @@ internal sealed record BrokerHandlerDependencies
 
     /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
     public required UnreachableLeaders LostLeaders { get; init; }
+
+    /// <summary>The connections to other brokers, or null if there are none.</summary>
+    public BrokerConnections? Brokers { get; init; }
 
     /// <summary>The per-topic traffic counters, or null if metrics are disabled.</summary>
     public BrokerTraffic? Traffic { get; init; }
@@ -166,6 +170,8 @@ internal static class ApiHandlers
         Controller(admin => new AssignReplicasToDirsHandler(admin)),
         Broker(node => new ListConfigResourcesHandler(node.Admin)),
         Broker(node => new DescribeTopicPartitionsHandler(node.Admin)),
+        Broker(node => new ShareGroupHeartbeatHandler(node.Groups)),
+        Broker(node => new ShareGroupDescribeHandler(node.Groups)),
         Both(admin => new AddRaftVoterHandler(admin)),
         Both(admin => new RemoveRaftVoterHandler(admin)),
         Controller(admin => new UpdateRaftVoterHandler(admin)),
@@ -174,6 +180,12 @@ internal static class ApiHandlers
         ShareState(new WriteStateWire()),
         ShareState(new DeleteStateWire()),
         ShareState(new ReadSummaryWire()),
+        Broker(node => new StreamsGroupHeartbeatHandler(node.Groups, new StreamsTopicCreator(node.Admin.Controller, node.Clock))),
+        Broker(node => new StreamsGroupDescribeHandler(node.Groups)),
+        Broker(node => new DescribeShareGroupOffsetsHandler(node.Groups, new EndOffsets(node.Partitions, node.Brokers))),
+        Broker(node => new AlterShareGroupOffsetsHandler(node.Groups)),
+        Broker(node => new DeleteShareGroupOffsetsHandler(node.Groups)),
+        Broker(_ => new StreamsGroupTopologyDescriptionUpdateHandler()),
         Both(admin => new UnregisterControllerHandler(admin)),
     ];
 

@@ -139,6 +139,7 @@ internal sealed class BrokerStage
             Verifier = Coordinators.Verifier,
             ProducerIds = Coordinators.ProducerIds,
             AutoTopics = _dependencies.AutoTopics,
+            Brokers = _dependencies.Brokers,
             DeletedTopics = deletedTopics,
             FetchSessions = new FetchSessionCache(
                 _dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),

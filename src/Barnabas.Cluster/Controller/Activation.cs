@@ -51,14 +51,14 @@ public static class Activation
         return decision;
     }
 
-    /// <summary>
-    /// The feature levels of a new cluster: the highest metadata version that Kafka 4.3 supports, and the fully implemented features.
-    /// </summary>
+    /// <summary>The feature levels of a new cluster: the highest that Kafka 4.3 supports.</summary>
     public static IReadOnlyList<MetadataRecord> NewCluster { get; } =
     [
         ImageRecords.CreateFeatureLevel(MetadataVersion.FeatureName, MetadataVersion.NewClusterDefault.Level),
         ImageRecords.CreateFeatureLevel(SupportedFeatures.EligibleLeaderReplicas, 1),
         ImageRecords.CreateFeatureLevel(SupportedFeatures.GroupVersion, 1),
+        ImageRecords.CreateFeatureLevel(SupportedFeatures.ShareVersion, 1),
+        ImageRecords.CreateFeatureLevel(SupportedFeatures.StreamsVersion, 1),
         ImageRecords.CreateFeatureLevel(SupportedFeatures.TransactionVersion, 2),
     ];
 }

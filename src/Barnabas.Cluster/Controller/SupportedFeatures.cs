@@ -17,12 +17,13 @@ public static class SupportedFeatures
     /// <summary>Level 2 bumps the producer epoch with every transaction.</summary>
     public const string TransactionVersion = "transaction.version";
 
-    private const string ShareVersion = "share.version", StreamsVersion = "streams.version";
+    /// <summary>Level 1 enables share groups, and level 2 their dead-letter topics.</summary>
+    public const string ShareVersion = "share.version";
 
-    /// <summary>
-    /// The supported level ranges, as reported by ApiVersions and accepted by UpdateFeatures, in ordinal order of the feature names. For
-    /// share groups and streams groups, Barnabas only preserves the stored data; clients detect this from the advertised APIs.
-    /// </summary>
+    /// <summary>Level 1 enables streams groups.</summary>
+    public const string StreamsVersion = "streams.version";
+
+    /// <summary>The supported level ranges, as ApiVersions reports and UpdateFeatures accepts them, in ordinal name order.</summary>
     public static IReadOnlyList<FeatureRange> All { get; } =
     [
         new(EligibleLeaderReplicas, 0, 1),
@@ -66,12 +67,6 @@ public static class SupportedFeatures
                 yield return $"the cluster uses {feature.Name} {feature.Level}, which this version of Barnabas does not support: "
                     + $"the features of "
                     + "that level are unavailable";
-            }
-            else if (feature.Name is ShareVersion or StreamsVersion)
-            {
-                var groups = feature.Name == ShareVersion ? "share groups" : "streams groups";
-                yield return $"the cluster uses {feature.Name} {feature.Level}, but {groups} are not supported yet: their clients receive "
-                    + "an unsupported-version error, and their stored state is preserved";
             }
         }
     }

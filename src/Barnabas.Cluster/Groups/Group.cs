@@ -22,7 +22,7 @@ internal abstract class Group(string id)
 
     public bool IsEmpty => MemberCount == 0;
 
-    /// <summary>Whether the group may be deleted: it has no members, and this broker implements its protocol.</summary>
+    /// <summary>Whether the group may be deleted, because it has no members.</summary>
     public abstract bool CanDelete { get; }
 
     /// <summary>Whether a member may be subscribed to the topic, so that its offsets are in use.</summary>

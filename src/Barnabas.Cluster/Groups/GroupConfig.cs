@@ -1,4 +1,6 @@
 using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Share;
+using Barnabas.Cluster.Groups.Streams;
 
 namespace Barnabas.Cluster.Groups;
 
@@ -31,6 +33,15 @@ public sealed record GroupConfig
 
     /// <summary><c>group.consumer.*</c></summary>
     public ConsumerGroupConfig Consumer { get; init; } = new();
+
+    /// <summary><c>group.share.*</c></summary>
+    public ShareGroupConfig Share { get; init; } = new();
+
+    /// <summary>Whether <c>group.coordinator.rebalance.protocols</c> includes <c>streams</c>.</summary>
+    public bool OffersStreamsProtocol { get; init; } = true;
+
+    /// <summary><c>group.streams.*</c></summary>
+    public StreamsGroupConfig Streams { get; init; } = new();
 
     /// <summary>The maximum number of records in one expiration or deletion decision. The rest follow in the next decision.</summary>
     public int MaxRecordsPerDecision { get; init; } = 1_000;

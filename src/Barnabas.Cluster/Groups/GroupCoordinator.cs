@@ -2,12 +2,16 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups.Classic;
-using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Groups.Share;
+using Barnabas.Cluster.Groups.Streams;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.StateMachines;
+
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
@@ -32,17 +36,24 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
     /// <param name="random">Generates member IDs.</param>
     /// <param name="image">Returns the current metadata. Defaults to an empty image.</param>
     /// <param name="background">A loop for long-running work. Defaults to the owning loop.</param>
+    /// <param name="shareState">Reaches the share coordinators. By default, they are unavailable.</param>
     public GroupCoordinator(
-        GroupConfig config, Loop loop, Randomness random, Func<MetadataImage>? image = null, Loop? background = null)
+        GroupConfig config, Loop loop, Randomness random, Func<MetadataImage>? image = null, Loop? background = null,
+        ShareStateSender? shareState = null)
     {
         _image = image ?? (() => MetadataImage.Empty);
-        Sessions = new ConsumerSessions(this);
+        Sessions = new MemberTimers(this);
+        InitialDelays = new InitialDelays(this);
+        ShareState = new ShareStateChanges(this, shareState ?? NoShareState);
         Patterns = new PatternMatching(this, background);
         Config = config;
         Loop = loop;
         _random = random;
         _expiry = new LoopTimer(Loop, () => Submit(new ExpireOffsetsOperation(this)));
     }
+
+    /// <summary>Fails every request with COORDINATOR_NOT_AVAILABLE.</summary>
+    public static ShareStateSender NoShareState { get; } = (_, done) => done(new ShareStateResult(ErrorCode.CoordinatorNotAvailable));
 
     /// <summary>
     /// The classic group that the current decision creates in a downgrade, or null. Replay copies the members' supported protocols from it,
@@ -65,8 +76,14 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
 
     internal OffsetStore Offsets { get; } = new();
 
-    /// <summary>The timers of consumer group members.</summary>
-    internal ConsumerSessions Sessions { get; }
+    /// <summary>The timers of the members of consumer, share and streams groups.</summary>
+    internal MemberTimers Sessions { get; }
+
+    /// <summary>The initial rebalance delays of streams groups.</summary>
+    internal InitialDelays InitialDelays { get; }
+
+    /// <summary>Initializes and deletes the state of share groups.</summary>
+    internal ShareStateChanges ShareState { get; }
 
     /// <summary>Resolves the regular expressions of consumer groups.</summary>
     internal PatternMatching Patterns { get; }
@@ -133,6 +150,8 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
         IsActive = false;
         _expiry.Cancel();
         Sessions.StopAll();
+        InitialDelays.StopAll();
+        ShareState.FailAll(error);
         Patterns.Clear();
         foreach (var group in _groups.Values)
         {
@@ -159,12 +178,13 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
     /// <summary>Submits an internal operation in a separate turn, so that other requests can run in between.</summary>
     internal void SubmitLater(Operation<GroupCoordinator, GroupRecord> operation) => Loop.Post(new ActionTask(() => Submit(operation)));
 
-    /// <summary>Deletes the offsets of a deleted topic. Call on the owning loop.</summary>
+    /// <summary>Deletes the offsets of a deleted topic, and removes it from share groups. Call on the owning loop.</summary>
     public void OnTopicDeleted(string topic, Uuid topicId)
     {
         if (IsActive)
         {
             Submit(new DeleteTopicOffsetsOperation(this, topic, topicId));
+            ForgetShareTopicOperation.SubmitAll(this, topicId);
         }
     }
 

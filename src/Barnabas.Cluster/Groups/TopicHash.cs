@@ -7,7 +7,7 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
-/// Computes the metadata hash with which a consumer group detects topic changes. The hash equals Kafka's, so moving a group between Kafka
+/// Computes the metadata hash with which a group detects topic changes. The hash equals Kafka's, so moving a group between Kafka
 /// and Barnabas does not trigger a new assignment. Stateless.
 /// </summary>
 public static class TopicHash

@@ -14,6 +14,9 @@ internal sealed class TopicWatch
     /// <summary>Whether the topics and brokers are unchanged since the last check.</summary>
     public bool IsUnchanged(MetadataImage image) => ReferenceEquals(_topics, image.Topics) && ReferenceEquals(_brokers, image.Brokers);
 
+    /// <summary>Forces the next check.</summary>
+    public void Reset() => _topics = null;
+
     /// <summary>Records that the image matches the group's topic hash.</summary>
     public void MarkChecked(MetadataImage image) => (_topics, _brokers) = (image.Topics, image.Brokers);
 }

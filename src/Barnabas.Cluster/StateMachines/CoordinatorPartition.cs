@@ -6,7 +6,11 @@ public static class CoordinatorPartition
     /// <summary>
     /// Returns the absolute value of Java's string hash code (0 for int.MinValue) modulo the partition count, as Kafka does.
     /// </summary>
-    public static int GetPartition(string name, int partitions)
+    public static int GetPartition(string name, int partitions) =>
+        GetJavaHash(name) is var hash and not int.MinValue ? Math.Abs(hash) % partitions : 0;
+
+    /// <summary>Returns Java's hash code of a string.</summary>
+    internal static int GetJavaHash(string name)
     {
         var hash = 0;
         foreach (var unit in name)
@@ -14,6 +18,6 @@ public static class CoordinatorPartition
             hash = unchecked((31 * hash) + unit);
         }
 
-        return hash == int.MinValue ? 0 : Math.Abs(hash) % partitions;
+        return hash;
     }
 }

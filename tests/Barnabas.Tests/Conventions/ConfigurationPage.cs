@@ -134,6 +134,8 @@ internal static class ConfigurationPage
         ("Record validation and compression", @"message\.(max|bytes|timestamp)|^compression\.|^barnabas\.produce\."),
         ("Retention and compaction", @"^log\.(retention|clean)"),
         ("Storage and durability", @"^(log\.|cordoned\.|barnabas\.(disk|flush|log)\.)"),
+        ("Share groups", @"^(group\.share|share|errors\.deadletterqueue)\."),
+        ("Streams groups", @"^group\.streams\."),
         ("Consumer groups and offsets", @"^(group|offsets?)\."),
         ("Transactions and producers", @"^(transaction|producer\.id|add\.partitions)"),
         ("Delayed messages", @"^barnabas\.schedule\."),
@@ -168,7 +170,7 @@ internal static class ConfigurationPage
         page.Append("\n## Topic keys\n\nA topic that does not set a key uses the value of the corresponding broker key.\n");
         AppendTable(page, GetDocumentedKeys(ConfigTable.Topic), "Broker key", key => Code(key.Synonym), []);
         page.Append(ScheduleSection).AppendJoin("", ScheduleSettings.LockedValues.Select(pair => $"| `{pair.Key}` | `{pair.Value}` |\n"));
-        page.Append("\n## Group keys\n\nThese keys apply to groups that use the `consumer` rebalance protocol.\n");
+        page.Append("\n## Group keys\n\nThe first word of a key names the kind of group. The `errors.*` keys apply to share groups.\n");
         AppendTable(page, GetDocumentedKeys(ConfigTable.Group), "Broker key", key => Code(key.Synonym), []);
 
         page.Append(UnsupportedSection);

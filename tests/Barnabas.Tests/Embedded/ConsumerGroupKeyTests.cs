@@ -43,7 +43,7 @@ public sealed class ConsumerGroupKeyTests
         Assert.Single(Describe(client).Members);
         await AdvanceUntil(() => Describe(client).Members.Count == 0, TimeSpan.FromMilliseconds(100));
         Assert.Equal(
-            "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms",
+            "consumer.session.timeout.ms must be in the range 5500 to 60000 inclusive.",
             Alter(client, "consumer.session.timeout.ms", "5400"));
     }
 

@@ -89,18 +89,7 @@ public static class ConfigEdits
             return result;
         }
 
-        foreach (var (name, value) in result.Values!)
-        {
-            var problem = ConfigTable.Group.TryFind(name, out var key)
-                ? ConfigRules.Validate(key, value) ?? ValidateGroupBounds(broker, key, value)
-                : $"Unknown group config name: {name}";
-            if (problem is not null)
-            {
-                return Failed(ErrorCode.InvalidConfig, problem);
-            }
-        }
-
-        return result;
+        return GroupConfigRules.Validate(broker, result.Values!) is { } problem ? Failed(ErrorCode.InvalidConfig, problem) : result;
     }
 
     /// <summary>Applies changes to a client metrics subscription.</summary>
@@ -282,32 +271,5 @@ public static class ConfigEdits
             default:
                 return null;
         }
-    }
-
-    /// <summary>Checks a group setting against the broker's minimum and maximum for it, if the broker has such keys.</summary>
-    private static string? ValidateGroupBounds(BrokerConfig broker, ConfigKey key, string value)
-    {
-        var dot = key.Name.IndexOf('.');
-        var (kind, suffix) = (key.Name[..dot], key.Name[(dot + 1)..]);
-        var minKey = $"group.{kind}.min.{suffix}";
-        var maxKey = $"group.{kind}.max.{suffix}";
-        if (key.Type != ConfigType.Int)
-        {
-            return null;
-        }
-
-        var number = long.Parse(value.AsSpan().Trim());
-        if (ConfigTable.Broker.Find(minKey) is not null && number < broker.Long(minKey))
-        {
-            return $"{key.Name} must be greater than or equal to {minKey}";
-        }
-
-        if (suffix is "num.standby.replicas" or "num.warmup.replicas")
-        {
-            maxKey = $"group.streams.max.{suffix["num.".Length..]}";
-        }
-
-        return ConfigTable.Broker.Find(maxKey) is not null && number > broker.Long(maxKey)
-            ? $"{key.Name} must be less than or equal to {maxKey}" : null;
     }
 }

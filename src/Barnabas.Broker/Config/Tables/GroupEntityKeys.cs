@@ -35,6 +35,12 @@ internal static class GroupEntityKeys
             The maximum number of records that the group can hold locked in one partition.
         share.record.lock.duration.ms | int | 30000 | group.share.record.lock.duration.ms | [1000,...]
             How long a delivered record stays locked for its consumer.
+        share.release.backoff.max.ms | int | 60000 | group.share.max.release.backoff.ms when-set | [0,...]
+            The longest delay before a redelivery in exponential mode. Kafka 4.4 does not have this key.
+        share.release.backoff.mode | string | off | - when-set | [off, fixed, exponential]
+            Whether a released record is delayed before its redelivery, and how the delay grows. Kafka 4.4 does not have this key.
+        share.release.backoff.ms | int | 2000 | - when-set | [0,...]
+            The delay before a redelivery; in exponential mode, before the first redelivery. Kafka 4.4 does not have this key.
         share.renew.acknowledge.enable | boolean | true | -
             Whether consumers may renew the lock on a record.
         share.session.timeout.ms | int | 45000 | group.share.session.timeout.ms | [1,...]

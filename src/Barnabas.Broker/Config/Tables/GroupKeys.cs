@@ -16,7 +16,7 @@ internal static class GroupKeys
         group.coordinator.cached.buffer.max.bytes | int | 1048588 | cluster-wide | [524288,...]
             The maximum size of an append buffer that a group coordinator keeps for reuse.
         group.coordinator.rebalance.protocols | list | classic,consumer,streams | read-only | [consumer, classic, share, streams]
-            The rebalance protocols that groups may use. Barnabas implements classic and consumer.
+            The rebalance protocols that groups may use. Share groups depend only on the feature share.version.
         group.coordinator.threads | int | 4 | read-only | [1,...]
             The number of threads that run group coordinators.
         group.initial.rebalance.delay.ms | int | 3000 | read-only
@@ -79,6 +79,8 @@ internal static class GroupKeys
             The upper bound for a group's share.partition.max.record.locks.
         group.share.max.record.lock.duration.ms | int | 60000 | read-only | [30000,...,3600000]
             The upper bound for a group's share.record.lock.duration.ms.
+        group.share.max.release.backoff.ms | int | 60000 | read-only when-set | [0,...]
+            The upper bound for a group's share.release.backoff.ms and share.release.backoff.max.ms. Kafka 4.4 does not have this key.
         group.share.max.session.timeout.ms | int | 60000 | read-only | [1,...]
             The upper bound for a group's share.session.timeout.ms.
         group.share.max.share.sessions | int | 2000 | read-only | [1,...]

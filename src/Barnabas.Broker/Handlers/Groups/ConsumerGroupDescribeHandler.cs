@@ -15,38 +15,24 @@ internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinator
     /// <inheritdoc/>
     protected override void Handle(Request request, ConsumerGroupDescribeRequest message)
     {
-        var ids = message.GroupIds;
         if (!coordinators.IsConsumerProtocolEnabled)
         {
             request.Complete(new ConsumerGroupDescribeResponse
             {
-                Groups = ids.ConvertAll(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.UnsupportedVersion }),
+                Groups = message.GroupIds.ConvertAll(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.UnsupportedVersion }),
             });
             return;
         }
 
-        if (ids.Count == 0)
-        {
-            request.Complete(new ConsumerGroupDescribeResponse());
-            return;
-        }
-
-        var results = new DescribedGroup[ids.Count];
-        var call = new CoordinatorCall(request, ids.Count, () => new ConsumerGroupDescribeResponse { Groups = [.. results] });
-        for (var i = 0; i < ids.Count; i++)
-        {
-            var index = i;
-            var operation = new DescribeConsumerGroupOperation(ids[i], result =>
+        CoordinatorCall.SubmitEach<DescribedGroup>(
+            request, coordinators, message.GroupIds, (id, reply) => new DescribeConsumerGroupOperation(id, reply), groups =>
             {
-                if (message.IncludeAuthorizedOperations && result.ErrorCode == ErrorCode.None)
+                foreach (var group in groups.Where(group => message.IncludeAuthorizedOperations && group.ErrorCode == ErrorCode.None))
                 {
-                    result.AuthorizedOperations = DescribeGroupsHandler.AllOperations;
+                    group.AuthorizedOperations = DescribeGroupsHandler.AllOperations;
                 }
 
-                results[index] = result;
-                call.OnCompleted();
+                return new ConsumerGroupDescribeResponse { Groups = groups };
             });
-            coordinators.Submit(ids[i], operation, call.OnSubmitted);
-        }
     }
 }

@@ -9,26 +9,8 @@ namespace Barnabas.Broker.Handlers.Groups;
 internal sealed class DeleteGroupsHandler(GroupCoordinators coordinators) : MessageHandler<DeleteGroupsRequest>(ApiKey.DeleteGroups)
 {
     /// <inheritdoc/>
-    protected override void Handle(Request request, DeleteGroupsRequest message)
-    {
-        var groups = message.GroupsNames.Distinct(StringComparer.Ordinal).ToList();
-        if (groups.Count == 0)
-        {
-            request.Complete(new DeleteGroupsResponse());
-            return;
-        }
-
-        var results = new DeleteGroupsResponse.DeletableGroupResult[groups.Count];
-        var call = new CoordinatorCall(request, groups.Count, () => new DeleteGroupsResponse { Results = [.. results] });
-        for (var i = 0; i < groups.Count; i++)
-        {
-            var index = i;
-            var operation = new DeleteGroupOperation(groups[i], result =>
-            {
-                results[index] = result;
-                call.OnCompleted();
-            });
-            coordinators.Submit(groups[i], operation, call.OnSubmitted);
-        }
-    }
+    protected override void Handle(Request request, DeleteGroupsRequest message) =>
+        CoordinatorCall.SubmitEach<DeleteGroupsResponse.DeletableGroupResult>(
+            request, coordinators, [.. message.GroupsNames.Distinct(StringComparer.Ordinal)],
+            (id, reply) => new DeleteGroupOperation(id, reply), results => new DeleteGroupsResponse { Results = results });
 }

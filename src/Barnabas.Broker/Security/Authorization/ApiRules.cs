@@ -53,6 +53,15 @@ internal static class ApiRules
         [ApiKey.DeleteGroups] = ApiRule.Create<DeleteGroupsRequest>(GroupRules.Delete),
         [ApiKey.ConsumerGroupHeartbeat] = ApiRule.Create<ConsumerGroupHeartbeatRequest>(GroupRules.Heartbeat),
         [ApiKey.ConsumerGroupDescribe] = ApiRule.Create<ConsumerGroupDescribeRequest>(GroupRules.Describe),
+        [ApiKey.ShareGroupHeartbeat] = ApiRule.Create<ShareGroupHeartbeatRequest>(ShareGroupRules.Heartbeat),
+        [ApiKey.ShareGroupDescribe] = ApiRule.Create<ShareGroupDescribeRequest>(ShareGroupRules.Describe),
+        [ApiKey.DescribeShareGroupOffsets] = ApiRule.Create<DescribeShareGroupOffsetsRequest>(ShareGroupRules.DescribeOffsets),
+        [ApiKey.AlterShareGroupOffsets] = ApiRule.Create<AlterShareGroupOffsetsRequest>(ShareGroupRules.AlterOffsets),
+        [ApiKey.DeleteShareGroupOffsets] = ApiRule.Create<DeleteShareGroupOffsetsRequest>(ShareGroupRules.DeleteOffsets),
+        [ApiKey.StreamsGroupHeartbeat] = ApiRule.Create<StreamsGroupHeartbeatRequest>(StreamsGroupRules.Heartbeat),
+        [ApiKey.StreamsGroupDescribe] = ApiRule.Create<StreamsGroupDescribeRequest>(StreamsGroupRules.Describe),
+        [ApiKey.StreamsGroupTopologyDescriptionUpdate] = Group<StreamsGroupTopologyDescriptionUpdateRequest>(
+            request => request.GroupId, error => new StreamsGroupTopologyDescriptionUpdateResponse { ErrorCode = error }),
 
         [ApiKey.InitProducerId] = ApiRule.Create<InitProducerIdRequest>(TransactionRules.InitProducerId),
         [ApiKey.AddPartitionsToTxn] = ApiRule.Create<AddPartitionsToTxnRequest>(TransactionRules.AddPartitions),

@@ -7,12 +7,12 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <summary>The authorization rules for group requests. Stateless.</summary>
 internal static class GroupRules
 {
+    /// <summary>Kafka's message for a group that uses a topic which the principal may not describe.</summary>
+    public const string HiddenTopics = "The group has described topic(s) that the client is not authorized to describe.";
+
     private const sbyte GroupKey = 0, TransactionKey = 1;
     private const short FirstFindWithManyKeys = 4;
     private const ErrorCode Forbidden = ErrorCode.GroupAuthorizationFailed;
-
-    // This is Kafka's message.
-    private const string HiddenTopics = "The group has described topic(s) that the client is not authorized to describe.";
 
     /// <summary>Finding a coordinator requires Describe on the group or transactional ID.</summary>
     public static RequestAuthorization FindCoordinator(Permissions permissions, FindCoordinatorRequest request, short version)
@@ -76,7 +76,7 @@ internal static class GroupRules
                     group.AuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Group, group.GroupId);
                 }
 
-                if (!GetTopics(group).All(topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic)))
+                if (!MayDescribe(permissions, GetTopics(group)))
                 {
                     (group.ErrorCode, group.ErrorMessage, group.Members) = (ErrorCode.TopicAuthorizationFailed, HiddenTopics, []);
                 }
@@ -108,21 +108,28 @@ internal static class GroupRules
     /// <summary>
     /// A heartbeat requires Read on the group and Describe on each named topic. A pattern matches only topics that the member may describe.
     /// </summary>
-    public static RequestAuthorization Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request)
+    public static RequestAuthorization Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request) => AuthorizeMember(
+        permissions, request.GroupId, request.SubscribedTopicNames, error => new ConsumerGroupHeartbeatResponse { ErrorCode = error });
+
+    /// <summary>Authorizes a heartbeat of any protocol: Read on the group, and Describe on the topics that it names.</summary>
+    public static RequestAuthorization AuthorizeMember(
+        Permissions permissions, string groupId, List<string>? topics, Func<ErrorCode, IMessage> createErrorResponse)
     {
-        var error = !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId) ? Forbidden
-            : request.SubscribedTopicNames?.TrueForAll(
-                topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
+        var error = !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, groupId) ? Forbidden
+            : topics?.TrueForAll(topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
                 ? ErrorCode.TopicAuthorizationFailed : ErrorCode.None;
-        return error == ErrorCode.None ? RequestAuthorization.Allowed
-            : RequestAuthorization.Denied(new ConsumerGroupHeartbeatResponse { ErrorCode = error });
+        return error == ErrorCode.None ? RequestAuthorization.Allowed : RequestAuthorization.Denied(createErrorResponse(error));
     }
+
+    /// <summary>Whether the principal may describe all of the topics. The checks are not audited.</summary>
+    public static bool MayDescribe(Permissions permissions, IEnumerable<string> topics) =>
+        topics.Distinct(StringComparer.Ordinal).All(topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic));
+
+    /// <summary>Removes the groups on which an operation is denied from a request's list, and returns them.</summary>
+    public static List<string> RemoveDenied(Permissions permissions, AclOperationCode operation, List<string> groups) =>
+        Denials.RemoveDenied(groups, group => permissions.Authorize(operation, ResourceKind.Group, group));
 
     private static IEnumerable<string> GetTopics(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members.SelectMany(member =>
         member.SubscribedTopicNames.Concat(
-            member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)))
-        .Distinct(StringComparer.Ordinal);
-
-    private static List<string> RemoveDenied(Permissions permissions, AclOperationCode operation, List<string> groups) =>
-        Denials.RemoveDenied(groups, group => permissions.Authorize(operation, ResourceKind.Group, group));
+            member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)));
 }

@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
-using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;

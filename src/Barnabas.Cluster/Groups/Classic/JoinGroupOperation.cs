@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Groups.Streams;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
@@ -70,7 +71,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
         else if (group is not ClassicGroup classic)
         {
-            // Create the classic group first, replacing an empty consumer group. The member joins after the commit.
+            // Create the classic group first, replacing an empty consumer or streams group. The member joins after the commit.
             if (group is not null)
             {
                 group.AddTombstones(decision);
@@ -134,7 +135,8 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         Precheck(config) is var precheckError and not ErrorCode.None ? precheckError
         : group switch
         {
-            null or ConsumerGroup { IsEmpty: true } => request.MemberId.Length == 0 ? ErrorCode.None : ErrorCode.UnknownMemberId,
+            null or ConsumerGroup { IsEmpty: true } or StreamsGroup { IsEmpty: true } =>
+                request.MemberId.Length == 0 ? ErrorCode.None : ErrorCode.UnknownMemberId,
             ClassicGroup or ConsumerGroup => ErrorCode.None,
             _ => ErrorCode.InconsistentGroupProtocol,
         };

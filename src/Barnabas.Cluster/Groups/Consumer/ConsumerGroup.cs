@@ -1,87 +1,30 @@
 using System.Collections.Immutable;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
-/// <summary>
-/// A group of the consumer protocol, whose coordinator computes the assignment. All state except <see cref="Watch"/> changes only by
-/// replay. Owned by the coordinator's loop.
-/// </summary>
-internal sealed class ConsumerGroup(string id) : Group(id)
+/// <summary>A group of the consumer protocol. Owned by the coordinator's loop.</summary>
+internal sealed class ConsumerGroup(string id) : HeartbeatGroup<ConsumerMember, TopicIdPartition>(id)
 {
-    // Member epoch 0 means that a member is joining, so a new group starts at epoch 1.
-    private const int FirstEpoch = 1;
+    public const string TypeName = "consumer";
 
-    private readonly SortedDictionary<string, ConsumerMember> _members = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _staticMembers = [];
-    private readonly Dictionary<string, ImmutableArray<TopicIdPartition>> _targets = [];
     private readonly SortedDictionary<string, ResolvedPattern> _patterns = new(StringComparer.Ordinal);
-    private readonly HashSet<TopicIdPartition> _held = [];
+    private readonly Dictionary<TopicIdPartition, int> _held = [];
     private readonly Dictionary<string, int> _topicMembers = [];
     private readonly Dictionary<string, int> _patternMembers = [];
     private readonly SortedDictionary<string, int> _assignorVotes = new(StringComparer.Ordinal);
 
-    /// <summary>The group epoch. Increases when the members, their subscriptions or the topics change.</summary>
-    public int Epoch { get; private set; } = FirstEpoch;
-
-    /// <summary>The hash of the subscribed topics' metadata at the last epoch bump.</summary>
-    public long TopicsHash { get; private set; }
-
-    /// <summary>The group epoch of the target assignment.</summary>
-    public int TargetEpoch { get; private set; } = FirstEpoch;
-
-    /// <summary>The time of the target assignment in wall-clock milliseconds, or 0 if unknown.</summary>
-    public long TargetTimestampMs { get; private set; }
-
     /// <summary>Whether the group has a partition metadata record, as written by Kafka before 4.1.</summary>
     public bool HasTopicsRecord { get; private set; }
-
-    /// <summary>The members, ordered by ID.</summary>
-    public SortedDictionary<string, ConsumerMember>.ValueCollection Members => _members.Values;
 
     /// <summary>The number of members that use the classic protocol.</summary>
     public int ClassicMemberCount { get; private set; }
 
-    /// <summary>Tracks the metadata image that the topic hash was last checked against. Soft state.</summary>
-    public TopicWatch Watch { get; } = new();
-
     /// <inheritdoc/>
-    public override string Type => "consumer";
-
-    /// <inheritdoc/>
-    public override string ProtocolTypeName => "consumer";
-
-    /// <inheritdoc/>
-    public override int MemberCount => _members.Count;
-
-    /// <inheritdoc/>
-    public override string StateName
-    {
-        get
-        {
-            if (IsEmpty)
-            {
-                return "Empty";
-            }
-
-            if (Epoch > TargetEpoch)
-            {
-                return "Assigning";
-            }
-
-            foreach (var member in _members.Values)
-            {
-                if (!member.IsReconciled(TargetEpoch))
-                {
-                    return "Reconciling";
-                }
-            }
-
-            return "Stable";
-        }
-    }
+    public override string Type => TypeName;
 
     /// <summary>The topics that members subscribe to by name, in unspecified order.</summary>
     public IReadOnlyCollection<string> NamedTopics => _topicMembers.Keys;
@@ -92,22 +35,12 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>The resolved regular expressions, in ordinal order.</summary>
     public IReadOnlyDictionary<string, ResolvedPattern> Patterns => _patterns;
 
-    /// <inheritdoc/>
-    public override bool CanDelete => IsEmpty;
-
     /// <summary>Applies a consumer group record to the coordinator's groups.</summary>
     public static void Replay(GroupCoordinator coordinator, ConsumerGroupRecord record)
     {
-        var group = coordinator.Find(record.GroupId) as ConsumerGroup;
-        if (group is null)
+        if (FindForReplay(coordinator, record, record.IsTombstone, id => new ConsumerGroup(id)) is not { } group)
         {
-            // A tombstone must not remove a group that has already changed to another protocol.
-            if (record.IsTombstone)
-            {
-                return;
-            }
-
-            coordinator.Put(group = new ConsumerGroup(record.GroupId));
+            return;
         }
 
         if (record is ConsumerEpochRecord { IsTombstone: true })
@@ -136,19 +69,12 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         decision.Add(new ConsumerEpochRecord(Id, null));
     }
 
-    /// <summary>Gives every member a full session timeout, and a full rebalance timeout for any pending revocation.</summary>
-    public override void OnLoaded(GroupCoordinator coordinator)
-    {
-        var timeoutMs = ConsumerSettings.From(coordinator, Id).SessionTimeoutMs;
-        foreach (var member in Members)
-        {
-            coordinator.Sessions.Renew(Id, member.Id, member.Classic?.SessionTimeoutMs ?? timeoutMs);
-            if (member.Progress == MemberProgress.Unrevoked)
-            {
-                coordinator.Sessions.ExpectRevocation(Id, member.Id, member.Epoch, member.RebalanceTimeoutMs);
-            }
-        }
-    }
+    /// <inheritdoc/>
+    public override void RemoveMember(string memberId, in GroupContext turn) => MemberRemoval.Remove(this, [Find(memberId)!], turn);
+
+    /// <inheritdoc/>
+    public override bool HasOwnedSince(string memberId, string topic, TopicIdPartition partition, int memberEpoch) =>
+        Find(memberId) is { } member && (member.Assigned.Find(partition) ?? member.Revoking.Find(partition))?.Epoch <= memberEpoch;
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic)
@@ -169,17 +95,8 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         return false;
     }
 
-    public ConsumerMember? Find(string memberId) => _members.GetValueOrDefault(memberId);
-
-    /// <summary>Returns the static member with this instance ID, or null.</summary>
-    public ConsumerMember? FindStatic(string instanceId) =>
-        _staticMembers.TryGetValue(instanceId, out var memberId) ? Find(memberId) : null;
-
-    /// <summary>Returns the member's target assignment, or null if it has none yet.</summary>
-    public ImmutableArray<TopicIdPartition>? GetTarget(string memberId) => _targets.TryGetValue(memberId, out var target) ? target : null;
-
     /// <summary>Whether no member owns the partition or has it pending revocation.</summary>
-    public bool IsFree(TopicIdPartition partition) => !_held.Contains(partition);
+    public bool IsFree(TopicIdPartition partition) => !_held.ContainsKey(partition);
 
     /// <summary>
     /// Returns the assignor that most members request, or null if no member requests an assignor. Ties go to the first name in ordinal
@@ -234,10 +151,10 @@ internal sealed class ConsumerGroup(string id) : Group(id)
                 Remove(member.MemberId);
                 break;
             case ConsumerTargetRecord { Value: { } value } target:
-                _targets[target.MemberId] = PartitionLists.From(value.TopicPartitions);
+                Targets[target.MemberId] = PartitionLists.From(value.TopicPartitions);
                 break;
             case ConsumerTargetRecord target:
-                _targets.Remove(target.MemberId);
+                Targets.Remove(target.MemberId);
                 break;
             case ConsumerCurrentRecord { Value: { } value } current:
                 Put(MemberRecords.With(Find(current.MemberId) ?? new ConsumerMember(current.MemberId), value));
@@ -254,39 +171,11 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         }
     }
 
-    private void Put(ConsumerMember member)
-    {
-        if (_members.TryGetValue(member.Id, out var before))
-        {
-            Count(before, -1);
-        }
+    /// <inheritdoc/>
+    protected override MembershipConfig GetConfig(GroupConfig config) => config.Consumer;
 
-        _members[member.Id] = member;
-        Count(member, 1);
-        if (member.InstanceId is { } instanceId)
-        {
-            _staticMembers[instanceId] = member.Id;
-        }
-    }
-
-    private void Remove(string memberId)
-    {
-        if (!_members.Remove(memberId, out var member))
-        {
-            return;
-        }
-
-        Count(member, -1);
-
-        // The instance ID may already belong to the member's replacement.
-        if (member.InstanceId is { } instanceId && _staticMembers.GetValueOrDefault(instanceId) == memberId)
-        {
-            _staticMembers.Remove(instanceId);
-        }
-    }
-
-    // Maintains the aggregate counts as members are added and removed.
-    private void Count(ConsumerMember member, int delta)
+    /// <inheritdoc/>
+    protected override void Count(ConsumerMember member, int delta)
     {
         foreach (var topic in member.Topics)
         {
@@ -306,27 +195,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         ClassicMemberCount += member.Classic is null ? 0 : delta;
         foreach (var held in member.Assigned.Concat(member.Revoking))
         {
-            if (delta > 0)
-            {
-                _held.Add(held.Partition);
-            }
-            else
-            {
-                _held.Remove(held.Partition);
-            }
-        }
-    }
-
-    private static void Count(IDictionary<string, int> counts, string key, int delta)
-    {
-        var count = (counts.TryGetValue(key, out var existing) ? existing : 0) + delta;
-        if (count == 0)
-        {
-            counts.Remove(key);
-        }
-        else
-        {
-            counts[key] = count;
+            Count(_held, held.Partition, delta);
         }
     }
 }

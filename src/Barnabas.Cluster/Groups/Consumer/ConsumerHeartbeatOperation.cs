@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
@@ -45,24 +46,28 @@ public sealed class ConsumerHeartbeatOperation(
     {
         if (FindOrCreate(turn) is not { } group)
         {
-            return CreateRejection(NotFound(turn.Coordinator, "Consumer group"));
+            return CreateRejection(GroupError.NotFound(turn.Coordinator, request.GroupId, ConsumerGroup.TypeName, "Consumer group"));
         }
 
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
-        var maxSize = turn.Coordinator.Config.Consumer.MaxGroupSize;
-        if (group.MemberCount >= maxSize && group.Find(memberId) is null)
+        if (group.CheckCapacity(memberId, turn.Coordinator.Config) is { } full)
         {
-            return CreateRejection(new GroupError(
-                ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {maxSize} members."));
+            return CreateRejection(full);
         }
 
-        var found = MemberLookup.Find(group, request, memberId, turn);
+        var found = new MemberIdentity(memberId, request.InstanceId, request.MemberEpoch).Find(group, OwnsOnlyAssigned);
         if (found.Error is { } error)
         {
             turn.Decision.Truncate(0);
             return CreateRejection(error);
         }
 
+        found = found with
+        {
+            Member = found.ReplacedId is null
+                ? found.Member ?? new ConsumerMember(memberId)
+                : MemberRemoval.Replace(group, found.Member!, memberId, turn),
+        };
         var heartbeat = new MemberHeartbeat(group, found, request, caller);
         if (heartbeat.Decide(turn) is { } heartbeatError)
         {
@@ -77,16 +82,16 @@ public sealed class ConsumerHeartbeatOperation(
     {
         if (turn.Coordinator.Find(request.GroupId) is not ConsumerGroup group)
         {
-            return CreateRejection(NotFound(turn.Coordinator, "Group"));
+            return CreateRejection(GroupError.NotFound(turn.Coordinator, request.GroupId, ConsumerGroup.TypeName));
         }
 
-        var found = MemberLookup.FindLeaving(group, request);
+        var found = new MemberIdentity(request.MemberId, request.InstanceId, request.MemberEpoch).FindExisting(group);
         if (found.Member is not { } member)
         {
             return CreateRejection(found.Error!);
         }
 
-        if (request.MemberEpoch == ConsumerMember.StaticLeaveEpoch)
+        if (request.MemberEpoch == GroupMember.StaticLeaveEpoch)
         {
             MemberRemoval.LeaveTemporarily(group, member, turn);
         }
@@ -121,9 +126,6 @@ public sealed class ConsumerHeartbeatOperation(
         }
     }
 
-    private GroupError NotFound(GroupCoordinator coordinator, string kind) => new(
-        ErrorCode.GroupIdNotFound,
-        coordinator.Find(request.GroupId) is null
-            ? $"{kind} {request.GroupId} not found."
-            : $"Group {request.GroupId} is not a consumer group.");
+    private bool OwnsOnlyAssigned(ConsumerMember member) =>
+        request.TopicPartitions is { } owned && PartitionLists.IsSubset(PartitionLists.From(owned), member.Assigned);
 }

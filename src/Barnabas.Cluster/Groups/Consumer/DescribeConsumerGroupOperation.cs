@@ -24,19 +24,14 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
         Response = stateMachine.Find(groupId) switch
         {
             ConsumerGroup group => Describe(group, stateMachine),
-            null => NotFound($"Group {groupId} not found."),
-            _ => NotFound($"Group {groupId} is not a consumer group."),
+            _ => NotFound(GroupError.NotFound(stateMachine, groupId, ConsumerGroup.TypeName)),
         };
     }
 
     /// <inheritdoc/>
     protected override DescribedGroup CreateErrorResponse(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
 
-    private DescribedGroup NotFound(string message)
-    {
-        var error = new GroupError(ErrorCode.GroupIdNotFound, message).Encodable;
-        return new DescribedGroup { GroupId = groupId, ErrorCode = error.Error, ErrorMessage = error.Message };
-    }
+    private DescribedGroup NotFound(GroupError error) => new() { GroupId = groupId, ErrorCode = error.Error, ErrorMessage = error.Message };
 
     private static DescribedGroup Describe(ConsumerGroup group, GroupCoordinator coordinator)
     {
@@ -73,8 +68,7 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     // Deleted topics have no name and are omitted.
     private static Assignment ToAssignment(ImmutableArray<TopicIdPartition> partitions, MetadataImage image)
     {
-        var topics =
-            PartitionLists.ByTopic(partitions, partition => partition, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
+        var topics = PartitionLists.ByTopic(partitions, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
         {
             TopicId = id, TopicName = image.Topics.Find(id)?.Name ?? "", Partitions = list,
         });

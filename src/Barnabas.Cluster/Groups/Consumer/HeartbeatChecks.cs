@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
@@ -34,8 +35,8 @@ internal static class HeartbeatChecks
         var epoch = request.MemberEpoch switch
         {
             0 => ValidateJoin(request),
-            ConsumerMember.StaticLeaveEpoch when request.InstanceId is null => GroupError.Invalid("InstanceId can't be null."),
-            < ConsumerMember.StaticLeaveEpoch => GroupError.Invalid("MemberEpoch is invalid."),
+            GroupMember.StaticLeaveEpoch when request.InstanceId is null => GroupError.Invalid("InstanceId can't be null."),
+            < GroupMember.StaticLeaveEpoch => GroupError.Invalid("MemberEpoch is invalid."),
             _ => null,
         };
         if (epoch is not null)

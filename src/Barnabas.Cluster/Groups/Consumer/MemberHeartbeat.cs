@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Barnabas.Cluster.Groups.Assignors;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>
@@ -9,7 +11,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// member. Owned by one decision.
 /// </summary>
 internal sealed class MemberHeartbeat(
-    ConsumerGroup group, MemberLookup found, ConsumerGroupHeartbeatRequest request, GroupCaller caller,
+    ConsumerGroup group, MemberLookup<ConsumerMember> found, ConsumerGroupHeartbeatRequest request, GroupCaller caller,
     ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData? classic = null)
 {
     private readonly ConsumerMember _before = found.Member!;
@@ -35,7 +37,7 @@ internal sealed class MemberHeartbeat(
 
         PatternUse.Drop(group, _before, _member, turn);
         var isChanged = !_member.Topics.SequenceEqual(_before.Topics) || _member.Pattern != _before.Pattern;
-        var settings = ConsumerSettings.From(turn.Coordinator, group.Id);
+        var settings = group.GetSettings(turn.Coordinator);
         var epoch = NextEpoch(turn);
         var (targetEpoch, target) = NextTarget(epoch, settings, turn);
         Reconcile(targetEpoch, target, isChanged, turn);
@@ -48,7 +50,7 @@ internal sealed class MemberHeartbeat(
     {
         MemberId = _member.Id,
         MemberEpoch = _member.Epoch,
-        HeartbeatIntervalMs = ConsumerSettings.From(coordinator, group.Id).HeartbeatIntervalMs,
+        HeartbeatIntervalMs = group.GetSettings(coordinator).HeartbeatIntervalMs,
         Assignment = IsFullRequest || !PartitionLists.SamePartitions(_before.Assigned, _member.Assigned)
             ? new ConsumerGroupHeartbeatResponse.AssignmentData
             {
@@ -87,7 +89,7 @@ internal sealed class MemberHeartbeat(
             return group.Epoch;
         }
 
-        _topics = GroupTopics.Resolve(group, MembersAfter(), image);
+        _topics = GroupTopics.Resolve(group, group.GetMembersWith(_member, found.ReplacedId), image);
         if (!bumpsEpoch && _topics.Hash(image) == group.TopicsHash)
         {
             group.Watch.MarkChecked(image);
@@ -97,16 +99,14 @@ internal sealed class MemberHeartbeat(
         return GroupEpoch.Bump(group, _topics, turn);
     }
 
-    private (int Epoch, ImmutableArray<TopicIdPartition> Target) NextTarget(int epoch, ConsumerSettings settings, in GroupContext turn)
+    private (int Epoch, ImmutableArray<TopicIdPartition> Target) NextTarget(int epoch, MembershipSettings settings, in GroupContext turn)
     {
-        // A clock that was set back must not delay the assignment.
-        var sinceMs = turn.NowMs - group.TargetTimestampMs;
-        if (epoch <= group.TargetEpoch || (sinceMs >= 0 && sinceMs < settings.AssignmentIntervalMs))
+        if (epoch <= group.TargetEpoch || !settings.AllowsAssignment(group.TargetTimestampMs, turn.NowMs))
         {
             return (group.TargetEpoch, GetTarget(_member.Id) ?? []);
         }
 
-        var members = MembersAfter();
+        var members = group.GetMembersWith(_member, found.ReplacedId);
         _topics ??= GroupTopics.Resolve(group, members, turn.Coordinator.Image);
         var name = group.PreferredAssignor(group.Find(found.ReplacedId ?? _before.Id), _member)
             ?? turn.Coordinator.Config.Consumer.Assignors[0];
@@ -138,33 +138,9 @@ internal sealed class MemberHeartbeat(
 
         _member = next;
         turn.Decision.Add(MemberRecords.CreateAssignmentRecord(group.Id, _member));
-        if (_member.Progress == MemberProgress.Unrevoked)
-        {
-            turn.Coordinator.Sessions.ExpectRevocation(group.Id, _member.Id, _member.Epoch, _member.RebalanceTimeoutMs);
-        }
-        else
-        {
-            turn.Coordinator.Sessions.StopExpectingRevocation(group.Id, _member.Id);
-        }
+        turn.Coordinator.Sessions.TrackRevocation(group.Id, _member);
     }
 
     private ImmutableArray<TopicIdPartition>? GetTarget(string memberId) =>
         group.GetTarget(memberId == _member.Id && found.ReplacedId is { } replaced ? replaced : memberId);
-
-    // The members after this heartbeat, ordered by ID.
-    private List<ConsumerMember> MembersAfter()
-    {
-        var members = new List<ConsumerMember>(group.MemberCount + 1);
-        foreach (var other in group.Members)
-        {
-            if (other.Id != _member.Id && other.Id != found.ReplacedId)
-            {
-                members.Add(other);
-            }
-        }
-
-        var at = members.BinarySearch(_member, Comparer<ConsumerMember>.Create((a, b) => string.CompareOrdinal(a.Id, b.Id)));
-        members.Insert(~at, _member);
-        return members;
-    }
 }

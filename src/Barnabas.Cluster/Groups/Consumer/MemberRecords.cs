@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
 
@@ -64,8 +65,8 @@ internal static class MemberRecords
     /// <summary>Returns the member without an assignment.</summary>
     public static ConsumerMember WithoutAssignment(ConsumerMember member) => member with
     {
-        Epoch = ConsumerMember.LeaveEpoch,
-        PreviousEpoch = ConsumerMember.LeaveEpoch,
+        Epoch = GroupMember.LeaveEpoch,
+        PreviousEpoch = GroupMember.LeaveEpoch,
         Progress = MemberProgress.Stable,
         Assigned = [],
         Revoking = [],

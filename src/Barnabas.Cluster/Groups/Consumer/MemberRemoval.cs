@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
 
@@ -36,7 +37,7 @@ internal static class MemberRemoval
     public static void LeaveTemporarily(ConsumerGroup group, ConsumerMember member, in GroupContext turn) =>
         turn.Decision.Add(MemberRecords.CreateAssignmentRecord(group.Id, member with
         {
-            Epoch = ConsumerMember.StaticLeaveEpoch,
+            Epoch = GroupMember.StaticLeaveEpoch,
             Assigned = [.. member.Assigned.Select(held => held with { Epoch = 0 })],
             Revoking = [],
         }));
@@ -52,7 +53,13 @@ internal static class MemberRemoval
             Progress = MemberProgress.Stable,
             Assigned = [.. member.Assigned.Select(held => held with { Epoch = 0 })],
         };
-        AddTombstones(group.Id, member.Id, turn);
+
+        // The tombstones would stop the session of a member that returns with the same ID.
+        if (newId != member.Id)
+        {
+            AddTombstones(group.Id, member.Id, turn);
+        }
+
         turn.Decision.Add(MemberRecords.CreateMetadataRecord(group.Id, returned));
         turn.Decision.Add(MemberRecords.CreateTargetRecord(group.Id, newId, group.GetTarget(member.Id) ?? []));
         turn.Decision.Add(MemberRecords.CreateAssignmentRecord(group.Id, returned));

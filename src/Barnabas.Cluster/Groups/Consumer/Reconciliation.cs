@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Barnabas.Cluster.Groups.Members;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 

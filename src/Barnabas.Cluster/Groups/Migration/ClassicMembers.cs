@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Migration;
@@ -153,7 +154,7 @@ internal static class ClassicMembers
         return generation == member.Epoch ? (member, ErrorCode.None) : (null, ErrorCode.IllegalGeneration);
     }
 
-    private static MemberLookup Find(ConsumerGroup group, JoinGroupRequest request, string memberId, in GroupContext turn)
+    private static MemberLookup<ConsumerMember> Find(ConsumerGroup group, JoinGroupRequest request, string memberId, in GroupContext turn)
     {
         if (request.GroupInstanceId is not { } instanceId)
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 

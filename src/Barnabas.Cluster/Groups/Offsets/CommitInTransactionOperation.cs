@@ -1,7 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
-using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
@@ -77,20 +78,20 @@ public sealed class CommitInTransactionOperation(
         return coordinator.Find(request.GroupId) switch
         {
             ClassicGroup group => isAnonymous ? ErrorCode.None : Validate(group),
-            ConsumerGroup group => isAnonymous ? ErrorCode.None : Validate(group),
-            null when request.GenerationIdOrMemberEpoch < 0 => ErrorCode.None,
-            null => version >= FirstVersionWithTopicIds ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration,
-            var foreign =>
-                isAnonymous || (request.GenerationIdOrMemberEpoch < 0 && foreign.IsEmpty) ? ErrorCode.None : ErrorCode.UnknownMemberId,
+            ShareGroup => ErrorCode.GroupIdNotFound,
+            HeartbeatGroup group => isAnonymous ? ErrorCode.None : Validate(group),
+            _ when request.GenerationIdOrMemberEpoch < 0 => ErrorCode.None,
+            _ => version >= FirstVersionWithTopicIds ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration,
         };
     }
 
-    // A transactional commit requires the current member epoch.
-    private ErrorCode Validate(ConsumerGroup group) =>
-        request.GenerationIdOrMemberEpoch < 0 && group.IsEmpty ? ErrorCode.None
-        : group.Find(request.MemberId) is not { } member ? ErrorCode.UnknownMemberId
-        : request.GenerationIdOrMemberEpoch == member.Epoch ? ErrorCode.None
-        : version >= FirstVersionWithTopicIds ? ErrorCode.StaleMemberEpoch : ErrorCode.IllegalGeneration;
+    private ErrorCode Validate(HeartbeatGroup group)
+    {
+        var partitions = request.Topics.SelectMany(
+            topic => topic.Partitions, (topic, each) => (topic.Name, new TopicIdPartition(topic.TopicId, each.PartitionIndex)));
+        var error = OffsetChecks.ValidateCommit(group, request.MemberId, request.GenerationIdOrMemberEpoch, true, partitions);
+        return error == ErrorCode.StaleMemberEpoch && version < FirstVersionWithTopicIds ? ErrorCode.IllegalGeneration : error;
+    }
 
     private ErrorCode Validate(ClassicGroup group)
     {

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
-using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -17,7 +17,7 @@ namespace Barnabas.Cluster.Groups.Offsets;
 public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCaller caller, Action<OffsetCommitResponse> reply)
     : GroupRequest<OffsetCommitResponse>(reply)
 {
-    private const short FirstVersionWithGroupIdNotFound = 9;
+    private const short FirstVersionWithGroupIdNotFound = 9, FirstVersionWithMemberEpoch = 9;
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
@@ -32,11 +32,6 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
         var expiresMs = request.RetentionTimeMs < 0 ? -1 : nowMs + request.RetentionTimeMs;
         Response = CreateResponse((topic, partition) =>
         {
-            if (CheckPartition(stateMachine, topic, partition) is var stale and not ErrorCode.None)
-            {
-                return stale;
-            }
-
             var metadata = partition.CommittedMetadata ?? "";
             if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
             {
@@ -73,14 +68,15 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
                 }
 
                 return error;
-            case ConsumerGroup group:
-                return OffsetChecks.ValidateCommit(group, request.MemberId, request.GenerationIdOrMemberEpoch, caller.Version);
-            case null when isSimple:
-                return ErrorCode.None;
-            case null:
-                return caller.Version >= FirstVersionWithGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
-            case var foreign:
-                return isSimple && foreign.IsEmpty ? ErrorCode.None : ErrorCode.UnknownMemberId;
+            case HeartbeatGroup group:
+                return OffsetChecks.ValidateCommit(
+                    group, request.MemberId, request.GenerationIdOrMemberEpoch, caller.Version >= FirstVersionWithMemberEpoch,
+                    request.Topics.SelectMany(
+                        topic => topic.Partitions,
+                        (topic, each) => (topic.Name, new TopicIdPartition(topic.TopicId, each.PartitionIndex))));
+            default:
+                return isSimple ? ErrorCode.None
+                    : caller.Version >= FirstVersionWithGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
         }
     }
 
@@ -105,13 +101,6 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
         // The member has its generation but no assignment yet, so it cannot have consumed anything.
         return group.State == ClassicState.CompletingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
-
-    private ErrorCode CheckPartition(
-        GroupCoordinator coordinator, OffsetCommitRequest.OffsetCommitRequestTopic topic,
-        OffsetCommitRequest.OffsetCommitRequestPartition partition) => coordinator.Find(request.GroupId) is ConsumerGroup group
-            ? OffsetChecks.ValidatePartition(
-                group, request.MemberId, request.GenerationIdOrMemberEpoch, new TopicIdPartition(topic.TopicId, partition.PartitionIndex))
-            : ErrorCode.None;
 
     private OffsetCommitResponse CreateResponse(
         Func<OffsetCommitRequest.OffsetCommitRequestTopic, OffsetCommitRequest.OffsetCommitRequestPartition, ErrorCode> getError)

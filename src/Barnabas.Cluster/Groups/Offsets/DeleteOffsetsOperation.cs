@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
-using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
@@ -59,10 +59,9 @@ public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<O
     {
         return coordinator.Find(request.GroupId) switch
         {
-            null => ErrorCode.GroupIdNotFound,
+            null or ShareGroup => ErrorCode.GroupIdNotFound,
             ClassicGroup group => group.State == ClassicState.Empty || group.HasConsumers ? ErrorCode.None : ErrorCode.NonEmptyGroup,
-            ConsumerGroup => ErrorCode.None,
-            _ => ErrorCode.NonEmptyGroup,
+            _ => ErrorCode.None,
         };
     }
 }

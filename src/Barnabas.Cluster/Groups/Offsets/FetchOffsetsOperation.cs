@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -24,7 +24,7 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (stateMachine.Find(request.GroupId) is ConsumerGroup group
+        if (stateMachine.Find(request.GroupId) is HeartbeatGroup group
             && OffsetChecks.ValidateFetch(group, request.MemberId, request.MemberEpoch) is var error and not ErrorCode.None)
         {
             Response = CreateErrorResponse(error);

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Groups.Share;
 
 namespace Barnabas.Cluster.Groups.Offsets;
 
@@ -39,7 +40,8 @@ internal static class OffsetExpiry
             }
         }
 
-        if (!hasRemaining && group.CanDelete)
+        // A share group's progress is stored by the share coordinator, and never expires.
+        if (!hasRemaining && group.CanDelete && group is not ShareGroup)
         {
             group.AddTombstones(turn.Decision);
         }

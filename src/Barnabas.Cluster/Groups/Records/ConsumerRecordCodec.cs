@@ -8,8 +8,6 @@ namespace Barnabas.Cluster.Groups.Records;
 /// <summary>Encodes and decodes consumer group records in Kafka 4.3's format, all in version 0. Stateless.</summary>
 internal static class ConsumerRecordCodec
 {
-    private const short Version = 0;
-
     /// <summary>Writes the key and value. Returns false for a tombstone, which has no value.</summary>
     public static bool Write(ConsumerGroupRecord record, ByteWriter key, ByteWriter value)
     {
@@ -17,7 +15,7 @@ internal static class ConsumerRecordCodec
         {
             case ConsumerEpochRecord epoch:
                 Key(key, ConsumerGroupMetadataKey.RecordType, new ConsumerGroupMetadataKey { GroupId = epoch.GroupId });
-                return Value(value, epoch.Value);
+                return RecordValues.Write(value, epoch.Value);
             case ConsumerTopicsRecord topics:
                 Check.That(topics.IsTombstone);
                 Key(key, ConsumerGroupPartitionMetadataKey.RecordType, new ConsumerGroupPartitionMetadataKey { GroupId = topics.GroupId });
@@ -27,31 +25,31 @@ internal static class ConsumerRecordCodec
                 {
                     GroupId = member.GroupId, MemberId = member.MemberId,
                 });
-                return Value(value, member.Value);
+                return RecordValues.Write(value, member.Value);
             case ConsumerTargetEpochRecord target:
                 Key(key, ConsumerGroupTargetAssignmentMetadataKey.RecordType, new ConsumerGroupTargetAssignmentMetadataKey
                 {
                     GroupId = target.GroupId,
                 });
-                return Value(value, target.Value);
+                return RecordValues.Write(value, target.Value);
             case ConsumerTargetRecord target:
                 Key(key, ConsumerGroupTargetAssignmentMemberKey.RecordType, new ConsumerGroupTargetAssignmentMemberKey
                 {
                     GroupId = target.GroupId, MemberId = target.MemberId,
                 });
-                return Value(value, target.Value);
+                return RecordValues.Write(value, target.Value);
             case ConsumerCurrentRecord current:
                 Key(key, ConsumerGroupCurrentMemberAssignmentKey.RecordType, new ConsumerGroupCurrentMemberAssignmentKey
                 {
                     GroupId = current.GroupId, MemberId = current.MemberId,
                 });
-                return Value(value, current.Value);
+                return RecordValues.Write(value, current.Value);
             case ConsumerPatternRecord pattern:
                 Key(key, ConsumerGroupRegularExpressionKey.RecordType, new ConsumerGroupRegularExpressionKey
                 {
                     GroupId = pattern.GroupId, RegularExpression = pattern.Pattern,
                 });
-                return Value(value, pattern.Value);
+                return RecordValues.Write(value, pattern.Value);
             default:
                 throw new ArgumentException($"{record.GetType().Name} cannot be encoded", nameof(record));
         }
@@ -65,27 +63,29 @@ internal static class ConsumerRecordCodec
         {
             case ConsumerGroupMetadataKey.RecordType:
                 return new ConsumerEpochRecord(
-                    ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId, Value<ConsumerGroupMetadataValue>(value));
+                    ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId, RecordValues.Read<ConsumerGroupMetadataValue>(value));
             case ConsumerGroupPartitionMetadataKey.RecordType:
                 return new ConsumerTopicsRecord(ReadKey<ConsumerGroupPartitionMetadataKey>(ref key).GroupId, !value.HasValue);
             case ConsumerGroupMemberMetadataKey.RecordType:
                 var member = ReadKey<ConsumerGroupMemberMetadataKey>(ref key);
-                return new ConsumerMemberRecord(member.GroupId, member.MemberId, Value<ConsumerGroupMemberMetadataValue>(value));
+                return new ConsumerMemberRecord(
+                    member.GroupId, member.MemberId, RecordValues.Read<ConsumerGroupMemberMetadataValue>(value));
             case ConsumerGroupTargetAssignmentMetadataKey.RecordType:
                 return new ConsumerTargetEpochRecord(
                     ReadKey<ConsumerGroupTargetAssignmentMetadataKey>(ref key).GroupId,
-                    Value<ConsumerGroupTargetAssignmentMetadataValue>(value));
+                    RecordValues.Read<ConsumerGroupTargetAssignmentMetadataValue>(value));
             case ConsumerGroupTargetAssignmentMemberKey.RecordType:
                 var target = ReadKey<ConsumerGroupTargetAssignmentMemberKey>(ref key);
-                return new ConsumerTargetRecord(target.GroupId, target.MemberId, Value<ConsumerGroupTargetAssignmentMemberValue>(value));
+                return new ConsumerTargetRecord(
+                    target.GroupId, target.MemberId, RecordValues.Read<ConsumerGroupTargetAssignmentMemberValue>(value));
             case ConsumerGroupCurrentMemberAssignmentKey.RecordType:
                 var current = ReadKey<ConsumerGroupCurrentMemberAssignmentKey>(ref key);
                 return new ConsumerCurrentRecord(
-                    current.GroupId, current.MemberId, Value<ConsumerGroupCurrentMemberAssignmentValue>(value));
+                    current.GroupId, current.MemberId, RecordValues.Read<ConsumerGroupCurrentMemberAssignmentValue>(value));
             case ConsumerGroupRegularExpressionKey.RecordType:
                 var pattern = ReadKey<ConsumerGroupRegularExpressionKey>(ref key);
                 return new ConsumerPatternRecord(
-                    pattern.GroupId, pattern.RegularExpression, Value<ConsumerGroupRegularExpressionValue>(value));
+                    pattern.GroupId, pattern.RegularExpression, RecordValues.Read<ConsumerGroupRegularExpressionValue>(value));
             default:
                 return null;
         }
@@ -94,34 +94,9 @@ internal static class ConsumerRecordCodec
     private static void Key(ByteWriter writer, short type, IMessage key)
     {
         writer.WriteInt16(type);
-        key.Write(writer, Version);
-    }
-
-    private static bool Value(ByteWriter writer, IMessage? value)
-    {
-        if (value is null)
-        {
-            return false;
-        }
-
-        writer.WriteInt16(Version);
-        value.Write(writer, Version);
-        return true;
+        key.Write(writer, RecordValues.Version);
     }
 
     private static T ReadKey<T>(ref ByteReader key)
-        where T : class, IMessage<T> => MessageCodec.Decode<T>(key.ReadSpan(key.Remaining), Version);
-
-    private static T? Value<T>(OptionalBytes value)
-        where T : class, IMessage<T>
-    {
-        if (!value.HasValue)
-        {
-            return null;
-        }
-
-        var body = new ByteReader(value.Span);
-        var version = body.ReadInt16();
-        return MessageCodec.Decode<T>(body.ReadSpan(body.Remaining), version);
-    }
+        where T : class, IMessage<T> => MessageCodec.Decode<T>(key.ReadSpan(key.Remaining), RecordValues.Version);
 }

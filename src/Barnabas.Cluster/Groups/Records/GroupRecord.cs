@@ -31,20 +31,3 @@ public sealed record OffsetRecord(string GroupId, string Topic, int Partition, C
 
 /// <summary>A transaction marker on this partition, which applies or discards the producer's pending offsets.</summary>
 public sealed record TransactionEndRecord(long ProducerId, bool IsCommit) : GroupRecord;
-
-/// <summary>The group protocols whose records Barnabas preserves but does not serve.</summary>
-public enum ForeignKind : byte
-{
-    Share,
-    Streams,
-}
-
-/// <summary>The fields of a share group or streams group record that are needed to list the group.</summary>
-/// <param name="GroupId">The group ID.</param>
-/// <param name="Kind">The group's protocol.</param>
-/// <param name="MemberId">The member ID, or null for a record about the group.</param>
-/// <param name="IsTombstone">Whether the record deletes the group or member.</param>
-public sealed record ForeignRecord(string GroupId, ForeignKind Kind, string? MemberId, bool IsTombstone) : GroupStateRecord(GroupId)
-{
-    internal override void ReplayInto(GroupCoordinator coordinator) => ForeignGroup.Replay(coordinator, this);
-}

@@ -55,9 +55,9 @@ public sealed class ConfigEditsTests
 
     [Theory]
     [InlineData("consumer.session.timeout.ms", "1",
-        "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms")]
+        "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.")]
     [InlineData("consumer.heartbeat.interval.ms", "15001",
-        "consumer.heartbeat.interval.ms must be less than or equal to group.consumer.max.heartbeat.interval.ms")]
+        "consumer.heartbeat.interval.ms must be in the range 5000 to 15000 inclusive.")]
     [InlineData("foo", "1", "Unknown group config name: foo")]
     [InlineData("consumer.session.timeout.ms", "50000", null)]
     public void Group_config_must_be_within_the_broker_limits(string name, string value, string? message)

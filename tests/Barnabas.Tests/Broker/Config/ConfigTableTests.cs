@@ -9,12 +9,13 @@ public sealed class ConfigTableTests
     [Fact]
     public void Tables_contain_the_keys_of_Kafka_4_4()
     {
-        Assert.Equal(384, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific));
+        // The release back-off of share groups adds one broker key and three group keys.
+        Assert.Equal(384 + 1, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific));
         Assert.Equal(350, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific && !key.IsInternal && !key.IsListedWhenSet));
         Assert.Equal(73, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific && key.Update == ConfigUpdate.ClusterWide));
         Assert.Equal(35, ConfigTable.Broker.Keys.Count(key => key.Update == ConfigUpdate.PerBroker));
         Assert.Equal(38, ConfigTable.Topic.Keys.Count(key => !key.IsBarnabasSpecific));
-        Assert.Equal(27, ConfigTable.Group.Keys.Count);
+        Assert.Equal(27 + 3, ConfigTable.Group.Keys.Count);
         Assert.Equal(3, ConfigTable.ClientMetrics.Keys.Count);
     }
 

@@ -19,7 +19,10 @@ public sealed class QuorumDriverTests : IDisposable
         _fixture.Start();
         Assert.Equal(30, _fixture.Image.Features.MetadataVersion.Level);
         Assert.Equal(
-            ["eligible.leader.replicas.version", "group.version", "metadata.version", "transaction.version"],
+            [
+                "eligible.leader.replicas.version", "group.version", "metadata.version", "share.version", "streams.version",
+                "transaction.version",
+            ],
             _fixture.Image.Features.All.Select(feature => feature.Name));
         Assert.Equal((1, 1), (_fixture.Driver.Status.LeaderId, _fixture.Driver.Status.LeaderEpoch));
         Assert.Equal(_fixture.Driver.Status.EndOffset, _fixture.Driver.Status.HighWatermark);

@@ -156,7 +156,7 @@ public sealed class BrokerSessionTests : IDisposable
     [InlineData("metadata.version", 7, 30, ErrorCode.None)]
     [InlineData("kraft.version", 0, 0, ErrorCode.UnsupportedVersion)]
     [InlineData("group.version", 0, 0, ErrorCode.UnsupportedVersion)]
-    [InlineData("share.version", 1, 2, ErrorCode.UnsupportedVersion)]
+    [InlineData("share.version", 2, 2, ErrorCode.UnsupportedVersion)]
     [InlineData("unheard.of", 0, 2, ErrorCode.None)]
     [InlineData("unheard.of", 1, 2, ErrorCode.UnsupportedVersion)]
     public void Registration_requires_support_for_every_finalized_feature_level(

@@ -10,7 +10,11 @@ public sealed class FeatureUpdateTests : IDisposable
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
     private readonly SimulatedBrokers _brokers;
 
-    public FeatureUpdateTests() => _brokers = new SimulatedBrokers(_fixture);
+    public FeatureUpdateTests()
+    {
+        _brokers = new SimulatedBrokers(_fixture);
+        _fixture.Send<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [new() { Feature = Share, UpgradeType = 2 }] });
+    }
 
     public void Dispose()
     {

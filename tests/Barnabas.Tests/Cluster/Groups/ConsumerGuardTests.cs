@@ -123,8 +123,8 @@ public sealed class ConsumerGuardTests
     {
         ReloadWith(
             new GroupMetadataRecord("g", new() { ProtocolType = "consumer", Generation = 3 }), new ConsumerEpochRecord("g", null),
-            new ForeignRecord("f", ForeignKind.Streams, null, IsTombstone: false),
-            new ForeignRecord("f", ForeignKind.Share, null, IsTombstone: true));
+            new MembershipRecord(MembershipRecordType.StreamsEpoch, "f", null, new StreamsGroupMetadataValue()),
+            new MembershipRecord(MembershipRecordType.ShareEpoch, "f"));
         Assert.Equal(["f streams", "g classic"], _fixture.List().Select(group => $"{group.GroupId} {group.GroupType}"));
     }
 

@@ -56,18 +56,6 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void Offsets_of_unsupported_group_types_are_neither_expired_nor_deleted()
-    {
-        _fixture.Unload(ErrorCode.NotCoordinator);
-        _fixture.Log.Records.Add(new ForeignRecord("g", ForeignKind.Share, null, IsTombstone: false));
-        _fixture.Log.Records.Add(new OffsetRecord("g", "t", 0, new(5, -1, "", _fixture.WallMs, -1, Uuid.Zero)));
-        _fixture.Load();
-        _fixture.Advance(20_000);
-        Assert.Equal(ErrorCode.NonEmptyGroup, _fixture.DeleteOffset("g", "t", 0).ErrorCode);
-        Assert.Equal(5, _fixture.Fetch("g", "t", 0).CommittedOffset);
-    }
-
-    [Fact]
     public void Expiry_uses_the_commit_time_if_the_state_timestamp_is_unknown()
     {
         _fixture.Unload(ErrorCode.NotCoordinator);

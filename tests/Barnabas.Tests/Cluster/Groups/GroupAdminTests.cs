@@ -100,29 +100,6 @@ public sealed class GroupAdminTests
         Assert.Empty(fixture.List());
     }
 
-    [Fact]
-    public void Groups_of_unsupported_types_are_listed_but_never_changed()
-    {
-        var log = GroupFixture.NewLog();
-        log.Records.Add(new ForeignRecord("c", ForeignKind.Share, "m1", false));
-        log.Records.Add(new ForeignRecord("c", ForeignKind.Share, null, false));
-        log.Records.Add(new OffsetRecord("c", "t", 0, new(5, -1, "", 1, -1, Uuid.Zero)));
-        log.Records.Add(new ForeignRecord("s", ForeignKind.Share, null, false));
-        log.Records.Add(new ForeignRecord("x", ForeignKind.Streams, null, false));
-        log.Records.Add(new ForeignRecord("x", ForeignKind.Streams, null, true));
-        log.HighWatermark = log.EndOffset;
-        var fixture = new GroupFixture(log: log);
-        Assert.Equal(["c share Stable", "s share Empty"], fixture.List().Select(g => $"{g.GroupId} {g.GroupType} {g.GroupState}"));
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, fixture.Join(Request("c")).Result.ErrorCode);
-        Assert.Equal(ErrorCode.UnknownMemberId, fixture.Heartbeat("c", "m1", 1));
-        Assert.Equal(ErrorCode.NonEmptyGroup, fixture.Delete("c"));
-        Assert.Equal(ErrorCode.UnknownMemberId, GetError(fixture.CommitOffset("c", "t", 0, 9)));
-        Assert.Equal("Group c is not a classic group.", fixture.Describe("c").ErrorMessage);
-        Assert.Equal(5, fixture.Fetch("c", "t", 0).CommittedOffset);
-        fixture.Advance(1_000_000_000);
-        Assert.Equal(6, log.EndOffset);
-    }
-
     [Theory]
     [InlineData("", 0)]
     [InlineData("a", 47)]

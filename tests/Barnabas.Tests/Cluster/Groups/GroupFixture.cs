@@ -7,6 +7,7 @@ using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.StateMachines;
 
@@ -18,7 +19,8 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
     public GroupFixture(GroupConfig? config = null, MemoryLog<GroupRecord>? log = null, ulong seed = 1, long wallMs = 1_000_000_000)
         : base(log ?? NewLog(), wallMs, fixture => new GroupCoordinator(
             config ?? new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000 }, fixture.Loop, new Randomness(seed),
-            () => ((GroupFixture)fixture).Image))
+            () => ((GroupFixture)fixture).Image,
+            shareState: (request, done) => ((GroupFixture)fixture).ShareStateRequests.Add((request, done))))
     {
         Coordinator.Attach(operation => Host.Submit(operation, Loop.NowWallMs));
         Load();
@@ -26,6 +28,9 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
 
     /// <summary>The metadata that the coordinator sees.</summary>
     public MetadataImage Image { get; set; } = MetadataImage.Empty;
+
+    /// <summary>The requests to share coordinators that the test has not responded to.</summary>
+    public List<(ShareStateRequest Request, Action<ShareStateResult> Done)> ShareStateRequests { get; } = [];
 
     public static MemoryLog<GroupRecord> NewLog() => new(new GroupRecordCodec());
 

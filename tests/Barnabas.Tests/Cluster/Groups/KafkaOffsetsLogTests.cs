@@ -51,7 +51,7 @@ public sealed class KafkaOffsetsLogTests
         {
             var codec = new GroupRecordCodec();
             var known = type is null && !header.IsTransactional ? codec.Read(record, header) : null;
-            if (known is not (OffsetRecord or GroupMetadataRecord))
+            if (known is not (OffsetRecord or GroupMetadataRecord or MembershipRecord))
             {
                 return;
             }
@@ -68,7 +68,7 @@ public sealed class KafkaOffsetsLogTests
             Assert.Equal(Hex(record.Value), Hex(rewritten.Value));
             compared++;
         });
-        Assert.Equal(9, compared);
+        Assert.Equal(16, compared);
     }
 
     private static string Hex(OptionalBytes bytes) => bytes.HasValue ? Convert.ToHexString(bytes.Span) : "null";

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
+using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Migration;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 

@@ -17,8 +17,9 @@ public sealed class TransactionalOffsetTests
         var log = GroupFixture.NewLog();
         log.Records.AddRange(
         [
-            new ForeignRecord("foreign", ForeignKind.Share, "x", IsTombstone: false),
-            new ForeignRecord("foreign-empty", ForeignKind.Share, null, IsTombstone: false),
+            new MembershipRecord(MembershipRecordType.StreamsMember, "streams", "x", new StreamsGroupMemberMetadataValue()),
+            new MembershipRecord(MembershipRecordType.StreamsEpoch, "streams-empty", null, new StreamsGroupMetadataValue()),
+            new MembershipRecord(MembershipRecordType.ShareEpoch, "share", null, new ShareGroupMetadataValue()),
         ]);
         log.HighWatermark = log.EndOffset;
         _fixture = new GroupFixture(log: log) { Image = ConsumerFixture.Topics(("t", 4)) };
@@ -40,10 +41,11 @@ public sealed class TransactionalOffsetTests
     [InlineData("consumer", "m1", 1, null, ErrorCode.IllegalGeneration)]
     [InlineData("consumer", "mX", -1, null, ErrorCode.UnknownMemberId)]
     [InlineData("consumer-empty", "mX", -1, null, ErrorCode.None)]
-    [InlineData("foreign", "", -1, null, ErrorCode.None)]
-    [InlineData("foreign", "m", -1, null, ErrorCode.UnknownMemberId)]
-    [InlineData("foreign-empty", "m", -1, null, ErrorCode.None)]
-    [InlineData("foreign-empty", "m", 3, null, ErrorCode.UnknownMemberId)]
+    [InlineData("share", "", -1, null, ErrorCode.GroupIdNotFound)]
+    [InlineData("streams", "", -1, null, ErrorCode.None)]
+    [InlineData("streams", "m", -1, null, ErrorCode.UnknownMemberId)]
+    [InlineData("streams-empty", "m", -1, null, ErrorCode.None)]
+    [InlineData("streams-empty", "m", 3, null, ErrorCode.UnknownMemberId)]
     public void Commit_that_names_a_member_validates_its_id_and_generation(
         string group, string member, int generation, string? instance, ErrorCode expected)
     {

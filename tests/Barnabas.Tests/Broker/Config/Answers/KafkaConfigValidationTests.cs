@@ -23,7 +23,7 @@ public sealed class KafkaConfigValidationTests
     public void Rejects_exactly_the_values_that_Kafka_rejects()
     {
         var lines = new List<string>();
-        foreach (var testCase in ConfigValidationCase.All())
+        foreach (var testCase in GetCases())
         {
             if (testCase.Values.Where(value => !IsAccepted(testCase, value)).ToList() is { Count: > 0 } rejected)
             {
@@ -41,7 +41,7 @@ public sealed class KafkaConfigValidationTests
         using var folder = new TempFolder();
         using var kafka = new Kafka(folder.Path) { Version = "4.4.0" };
         kafka.Start();
-        var cases = ConfigValidationCase.All();
+        var cases = GetCases();
         var results = new Queue<string>(QueryKafka(kafka.Address, cases.SelectMany(testCase => testCase.Values.Select(value =>
             string.Join('\t', testCase.With(value).Select(setting => $"{setting.Key}={setting.Value}").Prepend(testCase.Kind))))));
         var lines = new List<string>();
@@ -62,6 +62,10 @@ public sealed class KafkaConfigValidationTests
 
         Assert.Equal(File.ReadAllLines(ResultsPath).Where(line => !line.StartsWith('#')), lines);
     }
+
+    // Kafka 4.4 does not have the release back-off keys.
+    private static List<ConfigValidationCase> GetCases() =>
+        [.. ConfigValidationCase.All().Where(testCase => !testCase.Key.Contains("release.backoff", StringComparison.Ordinal))];
 
     private static bool IsAccepted(ConfigValidationCase testCase, string value)
     {

@@ -1,13 +1,13 @@
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Migration;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups.Members;
 
 /// <summary>
-/// The session, revocation and rejoin timers of consumer group members. Soft state: a new coordinator gives every member a full session.
-/// Owned by the coordinator's loop.
+/// The session, revocation and rejoin timers of the members of consumer, share and streams groups. Soft state: a new coordinator gives
+/// every member a full session. Owned by the coordinator's loop.
 /// </summary>
-internal sealed class ConsumerSessions(GroupCoordinator coordinator)
+internal sealed class MemberTimers(GroupCoordinator coordinator)
 {
     private readonly Dictionary<(string GroupId, string MemberId), Timers> _timers = [];
 
@@ -15,7 +15,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     public void Renew(string groupId, string memberId, int timeoutMs)
     {
         var timers = GetTimers(groupId, memberId);
-        timers.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireConsumerOperation(groupId, memberId)));
+        timers.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireSessionOperation(groupId, memberId)));
         timers.Session.Set(timeoutMs);
     }
 
@@ -51,10 +51,14 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         }
     }
 
-    /// <summary>Cancels the revocation timeout.</summary>
-    public void StopExpectingRevocation(string groupId, string memberId)
+    /// <summary>Starts the revocation timeout if the member must revoke something, and cancels it otherwise.</summary>
+    public void TrackRevocation(string groupId, GroupMember member)
     {
-        if (_timers.TryGetValue((groupId, memberId), out var timers))
+        if (member.Progress == MemberProgress.Unrevoked)
+        {
+            ExpectRevocation(groupId, member.Id, member.Epoch, member.RebalanceTimeoutMs);
+        }
+        else if (_timers.TryGetValue((groupId, member.Id), out var timers))
         {
             timers.Revocation?.Cancel();
         }

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Messages;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups;
 
 using HeartbeatTopic = ConsumerGroupHeartbeatRequest.TopicPartitionsData;
 using HeldTopic = ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions;
@@ -12,30 +12,22 @@ using TargetTopic = ConsumerGroupTargetAssignmentMemberValue.TopicPartition;
 internal static class PartitionLists
 {
     /// <summary>Converts the partitions that a member reports as owned.</summary>
-    public static ImmutableArray<TopicIdPartition> From(List<HeartbeatTopic> topics)
-    {
-        var list = ImmutableArray.CreateBuilder<TopicIdPartition>();
-        foreach (var topic in topics)
-        {
-            foreach (var partition in topic.Partitions)
-            {
-                list.Add(new TopicIdPartition(topic.TopicId, partition));
-            }
-        }
-
-        list.Sort();
-        return list.ToImmutable();
-    }
+    public static ImmutableArray<TopicIdPartition> From(List<HeartbeatTopic> topics) =>
+        From(topics, topic => (topic.TopicId, topic.Partitions));
 
     /// <summary>Converts a target assignment record.</summary>
-    public static ImmutableArray<TopicIdPartition> From(List<TargetTopic> topics)
+    public static ImmutableArray<TopicIdPartition> From(List<TargetTopic> topics) =>
+        From(topics, topic => (topic.TopicId, topic.Partitions));
+
+    /// <summary>Converts a list of topics with partition indexes.</summary>
+    public static ImmutableArray<TopicIdPartition> From<TTopic>(List<TTopic> topics, Func<TTopic, (Uuid Id, List<int> Partitions)> read)
     {
         var list = ImmutableArray.CreateBuilder<TopicIdPartition>();
-        foreach (var topic in topics)
+        foreach (var (id, partitions) in topics.Select(read))
         {
-            foreach (var partition in topic.Partitions)
+            foreach (var partition in partitions)
             {
-                list.Add(new TopicIdPartition(topic.TopicId, partition));
+                list.Add(new TopicIdPartition(id, partition));
             }
         }
 
@@ -64,7 +56,7 @@ internal static class PartitionLists
 
     /// <summary>Converts a target assignment to its record form.</summary>
     public static List<TargetTopic> ToTarget(ImmutableArray<TopicIdPartition> partitions) =>
-        ByTopic(partitions, partition => partition, (id, list) => new TargetTopic { TopicId = id, Partitions = list });
+        ByTopic(partitions, (id, list) => new TargetTopic { TopicId = id, Partitions = list });
 
     /// <summary>Converts a member's partitions to their record form.</summary>
     public static List<HeldTopic> ToHeld(ImmutableArray<HeldPartition> partitions)
@@ -80,6 +72,10 @@ internal static class PartitionLists
     }
 
     /// <summary>Groups sorted partitions by topic.</summary>
+    public static List<TTopic> ByTopic<TTopic>(ImmutableArray<TopicIdPartition> partitions, Func<Uuid, List<int>, TTopic> topic) =>
+        ByTopic(partitions, partition => partition, topic);
+
+    /// <summary>Groups sorted items by the topic of their partition.</summary>
     public static List<TTopic> ByTopic<TPartition, TTopic>(
         ImmutableArray<TPartition> partitions, Func<TPartition, TopicIdPartition> getPartition, Func<Uuid, List<int>, TTopic> topic)
     {

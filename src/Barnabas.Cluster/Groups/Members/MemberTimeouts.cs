@@ -2,10 +2,10 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 
-namespace Barnabas.Cluster.Groups.Consumer;
+namespace Barnabas.Cluster.Groups.Members;
 
-/// <summary>Removes a consumer group member whose session has timed out. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireConsumerOperation(string groupId, string memberId) : InternalGroupOperation
+/// <summary>Removes a member whose session has timed out. Owned by the coordinator's loop.</summary>
+internal sealed class ExpireSessionOperation(string groupId, string memberId) : InternalGroupOperation
 {
     // Retry soon, because other members wait for this member's partitions.
     private const int RetryMs = 1_000;
@@ -16,9 +16,9 @@ internal sealed class ExpireConsumerOperation(string groupId, string memberId) :
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         _coordinator = stateMachine;
-        if (stateMachine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member)
+        if (stateMachine.Find(groupId) is HeartbeatGroup group && group.FindMember(memberId) is not null)
         {
-            MemberRemoval.Remove(group, [member], new GroupContext(stateMachine, decision, nowMs));
+            group.RemoveMember(memberId, new GroupContext(stateMachine, decision, nowMs));
         }
         else
         {
@@ -37,7 +37,7 @@ internal sealed class ExpireConsumerOperation(string groupId, string memberId) :
     }
 }
 
-/// <summary>Removes a member that did not revoke its partitions within its rebalance timeout. Owned by the coordinator's loop.</summary>
+/// <summary>Removes a member that did not complete a revocation within its rebalance timeout. Owned by the coordinator's loop.</summary>
 internal sealed class ExpireRevocationOperation(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
 {
     private const int RetryMs = 1_000;
@@ -48,10 +48,11 @@ internal sealed class ExpireRevocationOperation(string groupId, string memberId,
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         _coordinator = stateMachine;
-        if (stateMachine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member && member.Epoch == memberEpoch
-            && member.Progress == MemberProgress.Unrevoked)
+        if (stateMachine.Find(groupId) is HeartbeatGroup group
+            && group.FindMember(memberId) is { Progress: MemberProgress.Unrevoked } member
+            && member.Epoch == memberEpoch)
         {
-            MemberRemoval.Remove(group, [member], new GroupContext(stateMachine, decision, nowMs));
+            group.RemoveMember(memberId, new GroupContext(stateMachine, decision, nowMs));
         }
     }
 

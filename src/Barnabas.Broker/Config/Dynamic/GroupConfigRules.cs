@@ -1,0 +1,70 @@
+using System.Globalization;
+using Barnabas.Cluster.Groups.Streams;
+
+namespace Barnabas.Broker.Config.Dynamic;
+
+/// <summary>Validates a group's configuration against the broker's bounds, with the messages of Kafka 4.4. Stateless.</summary>
+internal static class GroupConfigRules
+{
+    private const string Backoff = "share.release.backoff.ms", MaxBackoff = "share.release.backoff.max.ms";
+
+    /// <summary>Returns the first problem in a group's complete set of overrides, or null.</summary>
+    public static string? Validate(BrokerConfig broker, IReadOnlyDictionary<string, string> values)
+    {
+        foreach (var (name, value) in values)
+        {
+            var problem = ConfigTable.Group.TryFind(name, out var key)
+                ? ConfigRules.Validate(key, value) ?? ValidateValue(broker, key, value.Trim())
+                : $"Unknown group config name: {name}";
+            if (problem is not null)
+            {
+                return problem;
+            }
+        }
+
+        foreach (var kind in (ReadOnlySpan<string>)["consumer", "share", "streams"])
+        {
+            var (session, heartbeat) = ($"{kind}.session.timeout.ms", $"{kind}.heartbeat.interval.ms");
+            if ((Find(session) ?? broker.Long($"group.{session}")) <= (Find(heartbeat) ?? broker.Long($"group.{heartbeat}")))
+            {
+                return $"{session} must be greater than {heartbeat}";
+            }
+        }
+
+        return Find(MaxBackoff) < Find(Backoff) ? $"{MaxBackoff} must be greater than or equal to {Backoff}" : null;
+
+        long? Find(string name) => values.TryGetValue(name, out var value) ? Parse(value) : null;
+    }
+
+    private static string? ValidateValue(BrokerConfig broker, ConfigKey key, string value) => key.Name switch
+    {
+        "errors.deadletterqueue.topic.name" when value.StartsWith("__", StringComparison.Ordinal) =>
+            $"{key.Name}: DLQ topic name must not start with '__'",
+        "streams.assignor.name" when value != StreamsGroupConfig.AssignorName =>
+            $"{key.Name} '{value}' is not a registered task assignor. Registered assignors are: [{StreamsGroupConfig.AssignorName}]",
+        "streams.rack.aware.assignment.tags" when ConfigRules.Items(value) is var tags && tags.Distinct().Count() < tags.Length =>
+            $"{key.Name} must not contain duplicate tag keys.",
+        _ => key.Type == ConfigType.Int ? ValidateBounds(broker, key.Name, Parse(value)) : null,
+    };
+
+    private static string? ValidateBounds(BrokerConfig broker, string name, long number)
+    {
+        var dot = name.IndexOf('.');
+        var (kind, bounded) = (name[..dot], name[(dot + 1)..]);
+        bounded = bounded switch
+        {
+            "num.standby.replicas" or "num.warmup.replicas" => bounded["num.".Length..],
+            "release.backoff.max.ms" => "release.backoff.ms",
+            _ => bounded,
+        };
+        var (min, max) = (FindBound($"group.{kind}.min.{bounded}"), FindBound($"group.{kind}.max.{bounded}"));
+        return !(number < min || number > max) ? null
+            : min is null ? $"{name} must be less than or equal to {max}"
+            : max is null ? $"{name} must be greater than or equal to {min}"
+            : $"{name} must be in the range {min} to {max} inclusive.";
+
+        long? FindBound(string key) => ConfigTable.Broker.Find(key) is null ? null : broker.Long(key);
+    }
+
+    private static long Parse(string value) => long.Parse(value, CultureInfo.InvariantCulture);
+}

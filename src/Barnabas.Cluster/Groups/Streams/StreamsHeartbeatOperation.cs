@@ -1,0 +1,108 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Groups.Classic;
+using Barnabas.Cluster.Groups.Members;
+using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Messages;
+
+namespace Barnabas.Cluster.Groups.Streams;
+
+/// <summary>The result of a StreamsGroupHeartbeat. Immutable, except that the handler may extend the response.</summary>
+/// <param name="Response">The response.</param>
+/// <param name="MissingTopics">The internal topics that the broker must create with the member's permissions.</param>
+public sealed record StreamsHeartbeatResult(
+    StreamsGroupHeartbeatResponse Response, IReadOnlyList<CreateTopicsRequest.CreatableTopic> MissingTopics);
+
+/// <summary>
+/// Handles StreamsGroupHeartbeat, with which a member joins, reports its tasks, leaves, and receives its assignment. Created on any thread,
+/// then owned by the coordinator's loop.
+/// </summary>
+public sealed class StreamsHeartbeatOperation(
+    StreamsGroupHeartbeatRequest request, GroupCaller caller, Action<StreamsHeartbeatResult> reply)
+    : GroupRequest<StreamsHeartbeatResult>(reply)
+{
+    private GroupError? _error;
+
+    /// <inheritdoc/>
+    public override ErrorCode Precheck(GroupConfig config) => (_error = TopologyChecks.Validate(request))?.Error ?? ErrorCode.None;
+
+    /// <inheritdoc/>
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
+    {
+        var turn = new GroupContext(stateMachine, decision, nowMs);
+        if (FindOrCreate(turn) is not { } group)
+        {
+            var subject = request.MemberEpoch < 0 ? "Group" : "Streams group";
+            Response = CreateRejection(GroupError.NotFound(stateMachine, request.GroupId, StreamsGroup.TypeName, subject));
+        }
+        else if (request.MemberEpoch < 0)
+        {
+            Response = Leave(group, turn);
+        }
+        else
+        {
+            var heartbeat = new StreamsMemberHeartbeat(group, request, caller, stateMachine);
+            Response = heartbeat.Validate() is { } error ? CreateRejection(error) : heartbeat.Decide(turn);
+        }
+
+        if (Response.Response.ErrorCode != ErrorCode.None)
+        {
+            decision.Truncate(0);
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override StreamsHeartbeatResult CreateErrorResponse(ErrorCode error) =>
+        CreateRejection(_error?.Error == error ? _error : new GroupError(error, null));
+
+    private static StreamsHeartbeatResult CreateRejection(GroupError error) =>
+        new(new StreamsGroupHeartbeatResponse { ErrorCode = error.Encodable.Error, ErrorMessage = error.Encodable.Message }, []);
+
+    // A joining member creates the group, replacing an empty classic group. The committed offsets stay.
+    private StreamsGroup? FindOrCreate(in GroupContext turn)
+    {
+        switch (turn.Coordinator.Find(request.GroupId))
+        {
+            case StreamsGroup group:
+                return group;
+            case null when request.MemberEpoch == 0:
+                return new StreamsGroup(request.GroupId);
+            case ClassicGroup { State: ClassicState.Empty } classic when request.MemberEpoch == 0:
+                classic.AddTombstones(turn.Decision);
+                return new StreamsGroup(request.GroupId);
+            default:
+                return null;
+        }
+    }
+
+    private StreamsHeartbeatResult Leave(StreamsGroup group, in GroupContext turn)
+    {
+        var found = new MemberIdentity(request.MemberId, request.InstanceId, request.MemberEpoch).FindExisting(group);
+        if (found.Member is not { } member)
+        {
+            return CreateRejection(found.Error!);
+        }
+
+        if (request.ShutdownApplication)
+        {
+            group.ShutdownRequester ??= member.Id;
+        }
+
+        if (request.MemberEpoch == GroupMember.StaticLeaveEpoch)
+        {
+            // The member keeps its tasks until its session expires. Its successor starts at epoch 0, so the tasks' epochs do too.
+            var absent = member with
+            {
+                Epoch = GroupMember.StaticLeaveEpoch, Assigned = [.. member.Tasks.Select(task => new HeldTask(task))], Revoking = [],
+            };
+            turn.Decision.Add(absent.CreateAssignmentRecord(group.Id));
+        }
+        else
+        {
+            group.RemoveMember(member.Id, turn);
+        }
+
+        return new StreamsHeartbeatResult(
+            new StreamsGroupHeartbeatResponse { MemberId = member.Id, MemberEpoch = request.MemberEpoch }, []);
+    }
+}
