@@ -104,8 +104,8 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         await Start();
         var join = StreamsFixture.CreateJoin("a");
         join.Topology!.Subtopologies[1].StateChangelogTopics[0].TopicConfigs[0].Value = "invalid";
-        await TestServer.Until(() => _client.Call<StreamsGroupHeartbeatResponse>(join, 1).Status![0].StatusDetail
-            .Contains("; Creation failed: changelog (", StringComparison.Ordinal));
+        await TestServer.Until(() => _client.Call<StreamsGroupHeartbeatResponse>(join, 1).Status!
+            .Exists(status => status.StatusDetail.Contains("; Creation failed: changelog (", StringComparison.Ordinal)));
     }
 
     [Theory]
