@@ -34,6 +34,14 @@ internal static class Loads
             })),
         ]));
 
+    /// <summary>Accepts all records of a topic with the consumers of a new share group.</summary>
+    public static Usage ConsumeShared(BenchBroker broker, TopicSet topic, string groupId, int valueBytes, long records, int consumers)
+    {
+        var topicId = ShareConsumer.InitializeGroup(broker.Port, groupId, topic);
+        return WithClients(consumers, number => new ShareConsumer(broker.Port, groupId, number, topicId, topic.Partitions), members =>
+            Measure(broker, valueBytes, [.. members.Select(member => new Func<long>(() => member.Run(ref records)))]));
+    }
+
     /// <summary>Produces to a topic at a fixed rate while one consumer reads its tail. Returns the sorted end-to-end latencies.</summary>
     public static (Usage Usage, List<double> LatenciesMs) Stream(
         BenchBroker broker, TopicSet topic, int valueBytes, int recordsPerSecond, long records)

@@ -96,7 +96,8 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
     private IEnumerable<string[]> GetNameChunks() =>
         Enumerable.Range(0, Topics).Select(GetName).Chunk(Math.Max(1, MaxPartitionsPerRequest / PartitionsPerTopic));
 
-    private static void Poll(string task, Func<bool> isDone)
+    /// <summary>Waits until the broker has completed a task, which the error message names.</summary>
+    public static void Poll(string task, Func<bool> isDone)
     {
         for (var watch = Stopwatch.StartNew(); !isDone(); Thread.Sleep(PollMs))
         {

@@ -89,6 +89,7 @@ internal sealed partial class Publication(string root)
         "topics" => RenderTable(Figure.Select(results, Sweep)),
         "fsync" => RenderTable(Figure.Select(results, ["fsync", "fsync-steady"])),
         "cold" => RenderTable(Figure.Select(results, ["cold", "catch-up"])),
+        "shares" => RenderTable(Figure.Select(results, ["share-1", "share-16"])),
         "many" => RenderTable(Figure.Select(results, ["many"])),
         _ => throw new InvalidOperationException($"a page contains the unknown block '{name}'"),
     };

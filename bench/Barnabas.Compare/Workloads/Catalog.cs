@@ -9,7 +9,7 @@ internal static class Catalog
     private const long MB = 1_000_000;
     private const int Partitions = 6;
 
-    private static readonly BrokerSetup Default = new("default"), Sweep = new("sweep"), Durable = new("fsync")
+    private static readonly BrokerSetup Default = new("default"), Sweep = new("sweep"), Shares = new("shares"), Durable = new("fsync")
     {
         BarnabasSettings = "barnabas.flush.on.ack=true", KafkaSettings = "log.flush.interval.messages=1",
     };
@@ -44,6 +44,8 @@ internal static class Catalog
         new SpreadWorkload("partitions", "Produce to 1,000 partitions", Default, new("partitions", 10, 100)),
         .. TopicCounts.Select(count =>
             new SpreadWorkload($"topics-{count}", $"Produce to {count:N0} topics of 8 partitions", Sweep, new("topics", count, 8))),
+        new ShareWorkload("share-1", "8 share consumers, one partition", Shares, partitions: 1, 1000 * MB),
+        new ShareWorkload("share-16", "8 share consumers, 16 partitions", Shares, partitions: 16, 1000 * MB),
         new ProduceWorkload(
             "fsync", "32 producers, acknowledged after fsync", Durable, 100,
             new(1000, 8, 4) { Producers = 32, IsIdempotent = true }, 500 * MB),

@@ -74,7 +74,10 @@ public sealed class AutoTopicCreator(
     }
 
     /// <summary>Starts creating a topic. <paramref name="done"/> receives the result on the metadata loop.</summary>
-    public void Create(string name, Action<ErrorCode>? done = null)
+    public void Create(string name, Action<ErrorCode>? done = null) => Create(name, [], done);
+
+    /// <summary>Starts creating a topic with additional configuration. <paramref name="done"/> runs on the metadata loop.</summary>
+    public void Create(string name, IEnumerable<(string Key, string Value)> configs, Action<ErrorCode>? done)
     {
         lock (_creating)
         {
@@ -88,6 +91,8 @@ public sealed class AutoTopicCreator(
         }
 
         var request = new CreateTopicsRequest { Topics = [Describe(name)] };
+        request.Topics[0].Configs.AddRange(
+            configs.Select(entry => new CreateTopicsRequest.CreatableTopicConfig { Name = entry.Key, Value = entry.Value }));
         controller.Send<CreateTopicsResponse>(
             request,
             CreateTopicsRequest.HighestVersion,

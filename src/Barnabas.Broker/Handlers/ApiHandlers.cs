@@ -42,6 +42,9 @@ internal sealed record BrokerHandlerDependencies
 
     public required TransactionCoordinators Transactions { get; init; }
 
+    /// <summary>The share sessions and share partitions of the partitions that this broker leads.</summary>
+    public required BrokerShares Shares { get; init; }
+
     public required ShareCoordinators ShareCoordinators { get; init; }
 
     /// <summary>Verifies with the coordinator that a partition belongs to a producer's ongoing transaction.</summary>
@@ -172,6 +175,8 @@ internal static class ApiHandlers
         Broker(node => new DescribeTopicPartitionsHandler(node.Admin)),
         Broker(node => new ShareGroupHeartbeatHandler(node.Groups)),
         Broker(node => new ShareGroupDescribeHandler(node.Groups)),
+        Broker(node => new ShareFetchHandler(node.Shares, node.Partitions, node.Admin.Config().Network.MaxFetchBytes, node.Traffic)),
+        Broker(node => new ShareAcknowledgeHandler(node.Shares, node.Partitions)),
         Both(admin => new AddRaftVoterHandler(admin)),
         Both(admin => new RemoveRaftVoterHandler(admin)),
         Controller(admin => new UpdateRaftVoterHandler(admin)),

@@ -236,6 +236,7 @@ public sealed class BrokerNode : IAsyncDisposable
                 new RemoteLeaders(broker.MetricsConnections))
             {
                 CountRecovering = () => broker.Logs.RecoveringCount, Journals = broker.Logs.Journals,
+                Shares = broker.Shares, ShareCoordinators = broker.Coordinators.Shares,
             }
             : null,
     });

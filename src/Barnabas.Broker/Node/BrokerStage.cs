@@ -13,6 +13,7 @@ using Barnabas.Broker.Peers;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Schedules;
+using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 
@@ -75,6 +76,7 @@ internal sealed class BrokerStage
         _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
         MetricsConnections = new BrokerConnections(peers, FindAddress);
         Coordinators = new BrokerCoordinators(_dependencies);
+        Shares = new BrokerShares(_dependencies, Coordinators.ShareState, _coldReads, new BrokerConnections(peers, FindAddress));
         _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
         Logs.Replicas.Changed += _replication.OnReplica;
         var releaseRandom = random.Split();
@@ -87,6 +89,8 @@ internal sealed class BrokerStage
     public LogManager Logs { get; }
 
     public BrokerCoordinators Coordinators { get; }
+
+    public BrokerShares Shares { get; }
 
     /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
     public BrokerConnections MetricsConnections { get; }
@@ -135,6 +139,7 @@ internal sealed class BrokerStage
             Directories = _dependencies.Logs.Directories,
             Groups = Coordinators.Groups,
             Transactions = Coordinators.Transactions,
+            Shares = Shares,
             ShareCoordinators = Coordinators.Shares,
             Verifier = Coordinators.Verifier,
             ProducerIds = Coordinators.ProducerIds,
@@ -169,6 +174,7 @@ internal sealed class BrokerStage
     /// <summary>Fails the requests that wait for a coordinator or for another broker.</summary>
     public void StopCoordinators()
     {
+        Shares.Stop();
         Coordinators.Stop();
         _schedules.Stop();
         _dependencies.Brokers.Close();

@@ -33,7 +33,7 @@ internal sealed class ClientQuotaAccounts(QuotaRules rules, string user, byte[] 
         {
             waitUs = RecordThrottle(produced, produced.Charge(bytesIn, nowUs));
         }
-        else if (api == ApiKey.Fetch && Fetched is { } fetched)
+        else if (api is ApiKey.Fetch or ApiKey.ShareFetch && Fetched is { } fetched)
         {
             // A fetch that returns data is charged but not throttled. The client's next fetch is throttled instead, and returns no records.
             if (bytesOut > 0)

@@ -8,6 +8,11 @@ using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Broker.Shares;
 
+/// <summary>How far a share partition has come, according to its stored state. Immutable.</summary>
+/// <param name="Key">The share partition.</param>
+/// <param name="FinishedCount">The start offset plus the number of finished records above it.</param>
+internal readonly record struct SharePosition(SharePartitionKey Key, long FinishedCount);
+
 /// <summary>
 /// A broker's share coordinators, one per local replica of <c>__share_group_state</c>. Immutable except for the state that the shards own;
 /// any thread may use it.
@@ -30,6 +35,28 @@ internal sealed class ShareCoordinators(
         {
             replica.Shard.Loop.Post(new ActionTask(() => SubmitOnShard(replica, operation)));
         }
+    }
+
+    /// <summary>Passes the positions that this broker's coordinators know to <paramref name="done"/>, on any thread.</summary>
+    public void ListPositions(Action<List<SharePosition>> done)
+    {
+        var all = new List<SharePosition>();
+        AsyncSteps.RunInSequence(
+            [.. GetLeaderReplicas().Select(replica => new Action<Action>(next => replica.Shard.Loop.Post(new ActionTask(() =>
+            {
+                if (replica.StateMachine is PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: var host }
+                    && host.State == StateMachineStatus.Active)
+                {
+                    all.AddRange(
+                        from key in host.StateMachine.Keys
+                        let state = host.StateMachine.Find(key)!
+                        where state.StartOffset >= 0
+                        select new SharePosition(key, state.StartOffset + Math.Max(0, state.DeliveryCompleteCount)));
+                }
+
+                next();
+            }))))],
+            () => done(all));
     }
 
     private protected override bool Contains(ShareCoordinator stateMachine, string name) =>

@@ -129,10 +129,12 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         return after <= nowUs;
     }
 
-    // Without the prefetch, the kernel would read ahead of the slice. The next slice would then be cached too, sending it would continue
-    // the read-ahead, and the rest of the segment would escape the rate limit. Reading afterwards ensures that sending does not block.
-    private static void LoadIntoPageCache(FileSlice slice)
+    /// <summary>Reads a slice, so that sending it does not wait for the disk. Blocks.</summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    internal static void LoadIntoPageCache(FileSlice slice)
     {
+        // Without the prefetch, the kernel would read ahead of the slice. The next slice would then be cached too, sending it would
+        // continue the read-ahead, and the rest of the segment would escape the rate limit.
         slice.Data.Prefetch(slice.Position, slice.Length);
         var chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);
         try

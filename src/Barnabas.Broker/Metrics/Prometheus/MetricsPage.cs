@@ -7,6 +7,7 @@ using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Tls;
+using Barnabas.Broker.Shares;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -41,6 +42,10 @@ internal sealed record BrokerMetricsDependencies(
 {
     /// <summary>Returns the number of logs that wait for their recovery.</summary>
     public required Func<int> CountRecovering { get; init; }
+
+    public required BrokerShares Shares { get; init; }
+
+    public required ShareCoordinators ShareCoordinators { get; init; }
 
     /// <summary>The shared journal of each log directory.</summary>
     public required IReadOnlyList<SharedJournal> Journals { get; init; }
@@ -87,8 +92,9 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             _scrapeLock.Release();
         }
 
+        var shares = dependencies.Broker is null ? [] : await ShareFamilies.ReadAsync(dependencies.Broker, image.Topics).ConfigureAwait(false);
         foreach (var write in (IEnumerable<Action<PrometheusText>>)
-            [.. Families(image), .. dependencies.Broker is { } host ? BrokerFamilies(host, image, partitions, groups!) : []])
+            [.. Families(image), .. dependencies.Broker is { } host ? BrokerFamilies(host, image, partitions, groups!) : [], .. shares])
         {
             write(text);
             if (text.Written.Length >= ChunkBytes)

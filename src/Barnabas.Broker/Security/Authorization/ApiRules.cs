@@ -63,6 +63,12 @@ internal static class ApiRules
         [ApiKey.StreamsGroupTopologyDescriptionUpdate] = Group<StreamsGroupTopologyDescriptionUpdateRequest>(
             request => request.GroupId, error => new StreamsGroupTopologyDescriptionUpdateResponse { ErrorCode = error }),
 
+        // The topics of these requests are authorized later, because the share session determines which are fetched.
+        [ApiKey.ShareFetch] = Group<ShareFetchRequest>(
+            request => request.GroupId ?? "", error => new ShareFetchResponse { ErrorCode = error }),
+        [ApiKey.ShareAcknowledge] = Group<ShareAcknowledgeRequest>(
+            request => request.GroupId ?? "", error => new ShareAcknowledgeResponse { ErrorCode = error }),
+
         [ApiKey.InitProducerId] = ApiRule.Create<InitProducerIdRequest>(TransactionRules.InitProducerId),
         [ApiKey.AddPartitionsToTxn] = ApiRule.Create<AddPartitionsToTxnRequest>(TransactionRules.AddPartitions),
         [ApiKey.AddOffsetsToTxn] = ApiRule.Create<AddOffsetsToTxnRequest>(TransactionRules.AddOffsets),

@@ -99,23 +99,22 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
     // A delayed write must not move the start offset back, because the ranges below it are already forgotten.
     private ShareState CreateUpdate(ShareState state)
     {
-        var isDelayed = request.StartOffset != -1 && request.StartOffset < state.StartOffset && request.StateEpoch == state.StateEpoch;
+        var isDelayed = request.StartOffset != -1 && request.StartOffset < state.StartOffset;
         var startOffset = isDelayed || request.StartOffset == -1 ? state.StartOffset : request.StartOffset;
         return state with
         {
-            StateEpoch = request.StateEpoch,
             StartOffset = startOffset,
             DeliveryCompleteCount = isDelayed ? state.DeliveryCompleteCount : request.DeliveryCompleteCount,
             Ranges = StoredRanges.Merge([], request.Ranges, startOffset),
         };
     }
 
-    // An update record has no state epoch, so a higher one needs a snapshot.
+    // As in Kafka 4.4, only an initialization changes the state epoch.
     private ShareStateRecord CreateRecord(ShareCoordinator coordinator, ShareCoordinator.Entry entry, ShareState update, long nowMs) =>
-        entry.UpdateCount < coordinator.Config.UpdatesPerSnapshot && update.StateEpoch == entry.State.StateEpoch
+        entry.UpdateCount < coordinator.Config.UpdatesPerSnapshot
             ? new ShareStateRecord(request.Key, update, IsUpdate: true)
             : new ShareStateRecord(request.Key, entry.State.Apply(update) with
             {
-                StateEpoch = update.StateEpoch, SnapshotEpoch = update.SnapshotEpoch + 1, CreatedMs = nowMs, WrittenMs = nowMs,
+                SnapshotEpoch = update.SnapshotEpoch + 1, CreatedMs = nowMs, WrittenMs = nowMs,
             });
 }

@@ -1,0 +1,100 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Handlers.Fetching;
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.StateMachines;
+
+namespace Barnabas.Broker.Shares;
+
+/// <summary>
+/// The partition leader's side of share groups on a broker: one <see cref="ShareShard"/> for each I/O thread. Nothing is set up until the
+/// first share request. Thread-safe.
+/// </summary>
+/// <param name="broker">The broker's components.</param>
+/// <param name="state">Reaches the share coordinators.</param>
+/// <param name="coldReads">Provides the loops that wait for the disk.</param>
+/// <param name="deadLetterBrokers">Dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</param>
+internal sealed class BrokerShares(
+    BrokerStageDependencies broker, ShareStateClient state, ColdReads coldReads, BrokerConnections deadLetterBrokers)
+{
+    private readonly Lock _lock = new();
+    private ShareShard[] _shards = [];
+    private volatile bool _isStopped;
+
+    public ShareSessionSlots SessionSlots { get; } = new(broker.Config.Int("group.share.max.share.sessions"));
+
+    /// <summary>Whether the feature <c>share.version</c> enables share groups.</summary>
+    public bool IsEnabled => broker.Quorum.Publisher.Image.Features.GetLevel(SupportedFeatures.ShareVersion) > 0;
+
+    /// <summary>Returns the shard that serves a group.</summary>
+    public ShareShard GetShard(string groupId)
+    {
+        var shards = Volatile.Read(ref _shards) is { Length: > 0 } existing ? existing : CreateShards();
+        return shards[CoordinatorPartition.GetPartition(groupId, shards.Length)];
+    }
+
+    /// <summary>Closes the sessions that a connection has opened.</summary>
+    public void OnDisconnected(object connection) => ForEachShard(shard => shard.OnDisconnected(connection));
+
+    /// <summary>Passes the figures of all loaded share partitions to <paramref name="done"/>, on any thread.</summary>
+    public void ListPartitions(Action<List<SharePartitionStatus>> done)
+    {
+        var all = new List<SharePartitionStatus>();
+        AsyncSteps.RunInSequence(
+            [.. Volatile.Read(ref _shards).Select(shard => new Action<Action>(next => shard.Loop.Post(new ActionTask(() =>
+            {
+                all.AddRange(shard.ListPartitions());
+                next();
+            }))))],
+            () => done(all));
+    }
+
+    /// <summary>Drops all share partitions. Call it before the share state client stops, so that no failed write is taken for an outage.</summary>
+    public void Stop()
+    {
+        _isStopped = true;
+        ForEachShard(shard => shard.Stop());
+        deadLetterBrokers.Close();
+    }
+
+    private void ForEachShard(Action<ShareShard> action)
+    {
+        foreach (var shard in Volatile.Read(ref _shards))
+        {
+            shard.Loop.Post(new ActionTask(() => action(shard)));
+        }
+    }
+
+    private ShareShard[] CreateShards()
+    {
+        lock (_lock)
+        {
+            if (_shards.Length == 0)
+            {
+                var dependencies = new ShareDependencies
+                {
+                    Replicas = broker.Logs.Replicas.Table,
+                    Image = () => broker.Quorum.Publisher.Image,
+                    Config = broker.Config.Groups.Coordinator.Share,
+                    SessionSlots = SessionSlots,
+                    SendState = state.Send,
+                    WriteDeadLetters = new DeadLetterWriter(broker, deadLetterBrokers, () => _isStopped).Write,
+                    RunInBackground = coldReads.Post,
+                    LoadIntoPageCache = ColdReads.LoadIntoPageCache,
+                    HasValidSession = broker.HasValidSession,
+                    Report = message => broker.Log.Warn("shares", message),
+                };
+
+                // The generators only add jitter, and the broker's own may be used only during startup.
+                var seed = (ulong)broker.Clock.MonotonicUs;
+                Volatile.Write(ref _shards, [.. broker.Threads.Io.Select((host, index) =>
+                    new ShareShard(new Loop($"shares-{index}", host, broker.Clock), dependencies, new Randomness(seed + (ulong)index)))]);
+            }
+
+            return _shards;
+        }
+    }
+}

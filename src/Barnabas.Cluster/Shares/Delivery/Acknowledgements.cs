@@ -1,0 +1,87 @@
+using System.Runtime.InteropServices;
+using Barnabas.Base;
+
+namespace Barnabas.Cluster.Shares.Delivery;
+
+/// <summary>What a member reports about a record that it holds. The numbers are those on the wire.</summary>
+public enum AcknowledgeType : sbyte
+{
+    /// <summary>The offset has no record.</summary>
+    Gap = 0,
+    Accept = 1,
+    Release = 2,
+    Reject = 3,
+
+    /// <summary>The member needs more time, and the lock starts again.</summary>
+    Renew = 4,
+}
+
+/// <summary>Consecutive offsets with the same acknowledgement. Both ends are inclusive. Immutable.</summary>
+public readonly record struct AcknowledgedRange(long FirstOffset, long LastOffset, AcknowledgeType Type);
+
+/// <summary>An error for one partition of a share request, or none. Immutable.</summary>
+public readonly record struct ShareError(ErrorCode Code, string? Message = null);
+
+/// <summary>Decodes and validates acknowledgements. The error messages are Kafka's, because clients display them. Stateless.</summary>
+public static class Acknowledgements
+{
+    /// <summary>
+    /// Adds a batch from the wire, which has one type for all its offsets or one for each. Returns false if the batch is invalid or does not
+    /// follow the previous one.
+    /// </summary>
+    public static bool TryAdd(List<AcknowledgedRange> ranges, long firstOffset, long lastOffset, List<sbyte> types, bool allowsRenew)
+    {
+        var remaining = (ReadOnlySpan<sbyte>)CollectionsMarshal.AsSpan(types);
+        var highest = (sbyte)(allowsRenew ? AcknowledgeType.Renew : AcknowledgeType.Reject);
+        if (firstOffset < 0 || firstOffset > lastOffset || (ranges is [.., var previous] && firstOffset <= previous.LastOffset)
+            || (types.Count != 1 && lastOffset - firstOffset != types.Count - 1) || remaining.ContainsAnyExceptInRange((sbyte)0, highest))
+        {
+            return false;
+        }
+
+        while (remaining.IndexOfAnyExcept(remaining[0]) is > 0 and var length)
+        {
+            ranges.Add(new AcknowledgedRange(firstOffset, firstOffset + length - 1, (AcknowledgeType)remaining[0]));
+            firstOffset += length;
+            remaining = remaining[length..];
+        }
+
+        ranges.Add(new AcknowledgedRange(firstOffset, lastOffset, (AcknowledgeType)remaining[0]));
+        return true;
+    }
+
+    /// <summary>Returns the error for the first range that a member may not acknowledge. Offsets below the start offset are no error.</summary>
+    internal static ShareError Validate(InFlightRecords records, ShareSession member, List<AcknowledgedRange> ranges, bool allowsRenew)
+    {
+        foreach (var (first, last, type) in ranges)
+        {
+            if (last < records.StartOffset)
+            {
+                continue;
+            }
+
+            if (last >= records.EndOffset)
+            {
+                return records.Ranges.IsEmpty
+                    ? new(ErrorCode.InvalidRecordState, "Batch record not found. The request batch offsets are not found in the cache.")
+                    : new(ErrorCode.InvalidRequest,
+                        $"Batch record not found. The {(first >= records.EndOffset ? "first" : "last")} offset in request is past acquired records.");
+            }
+
+            foreach (ref readonly var range in records.Ranges[records.FindIndex(first)..(records.FindIndex(last) + 1)])
+            {
+                var problem = range.Owner is null ? "The batch cannot be acknowledged. The batch is not in the acquired state."
+                    : range.Owner != member ? "Member is not the owner of batch record"
+                    : !range.IsLocked ? "The record state is invalid. The acknowledgement of delivery could not be completed."
+                    : type == AcknowledgeType.Renew && !allowsRenew ? "Renewing acquisition locks is not enabled for the group."
+                    : null;
+                if (problem is not null)
+                {
+                    return new ShareError(ErrorCode.InvalidRecordState, problem);
+                }
+            }
+        }
+
+        return default;
+    }
+}
