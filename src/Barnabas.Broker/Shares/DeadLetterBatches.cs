@@ -93,7 +93,8 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
         LogSlice slice;
         do
         {
-            slice = letters.Source.View.Slice(offset, 0, ReadLimit.HighWatermark, minOneBatch: true);
+            // A new leader resumes letters before its high watermark has reached their records.
+            slice = letters.Source.View.Slice(offset, 0, ReadLimit.LogEnd, minOneBatch: true);
         }
         while (slice.IsStale);
 

@@ -85,7 +85,7 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
     {
         try
         {
-            job.Batch ??= (job.Batches.BuildNext(destination.Config, _loop.NowWallMs, out var count), count);
+            job.Batch ??= (job.Batches.BuildNext(destination.Config, job.OmitsTimestamps ? -1 : _loop.NowWallMs, out var count), count);
         }
         catch (IOException e)
         {
@@ -104,6 +104,11 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
         {
             (job.WrittenCount, job.Batch, job.Failures) = (job.WrittenCount + job.Batch!.Value.Count, null, 0);
             Continue(job);
+        }
+        else if (error == ErrorCode.InvalidTimestamp && !job.OmitsTimestamps)
+        {
+            // The brokers' clocks disagree, which must not cost the letters.
+            Continue(new Job(job.Letters, job.Done) { OmitsTimestamps = true });
         }
         else if (error.IsRetriable())
         {
@@ -137,6 +142,8 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
 
         /// <summary>The batch that is being sent.</summary>
         public (byte[] Bytes, int Count)? Batch { get; set; }
+
+        public bool OmitsTimestamps { get; init; }
 
         public long WrittenCount { get; set; }
 
