@@ -155,4 +155,16 @@ internal enum Invariant
 
     /// <summary>A held record gets each check once and on time, and is parked only after its last check.</summary>
     ChecksCounted,
+
+    /// <summary>A share group finishes every record, and only by an acknowledgement or at the delivery limit.</summary>
+    EveryRecordFinished,
+
+    /// <summary>A leader gives a record to one member of a share group at a time, and at most as often as the delivery limit allows.</summary>
+    SingleHolder,
+
+    /// <summary>A current leader never delivers a record whose acceptance or rejection was confirmed.</summary>
+    NoDeliveryAfterAcknowledgement,
+
+    /// <summary>Every record that a share group has archived without accepting it is in the dead-letter topic.</summary>
+    DeadLetterWritten,
 }

@@ -96,7 +96,7 @@ internal sealed class ClusterHost
         Node = new SimNode(_host, node =>
         {
             _world.Log($"node {Id} is ready");
-            node.Apis.Wrap(handler => WholeClusterBugs.WrapBrokerHandler(_world.Bug, handler));
+            node.Apis.Wrap(handler => WholeClusterBugs.WrapBrokerHandler(_world.Bug, _world.WrapBrokerHandler(handler)));
         });
         Node.Start();
     }

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Controller;
@@ -122,6 +123,9 @@ internal sealed class WholeClusterWorld
 
     /// <summary>The fault that every round of a directed scenario injects, or null to let the seed choose.</summary>
     public Action<ClusterFaultInjector>? DirectedFault { get; init; }
+
+    /// <summary>Wraps each handler of the broker listeners, to plant the bugs of another scenario.</summary>
+    public Func<IRequestHandler, IRequestHandler> WrapBrokerHandler { get; init; } = handler => handler;
 
     public WholeClusterChecker Checker { get; }
 
@@ -391,7 +395,8 @@ internal sealed class WholeClusterWorld
         Invariant.ExpectedErrors.Require(error == ErrorCode.None, $"{typeof(TResponse).Name}: {error}");
     }
 
-    private void CreateTopic()
+    /// <summary>Creates the topic, and waits until all nodes have it.</summary>
+    public void CreateTopic()
     {
         var request = new CreateTopicsRequest
         {

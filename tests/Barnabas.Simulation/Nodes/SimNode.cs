@@ -94,6 +94,9 @@ internal sealed class SimNode
     /// <summary>The transaction coordinators. Available once the node is ready.</summary>
     public TransactionCoordinators Transactions => _core.Broker!.Coordinators.Transactions;
 
+    /// <summary>The client of the share coordinators. Available once the node is ready.</summary>
+    public Broker.Shares.ShareStateClient ShareState => _core.Broker!.Coordinators.ShareState;
+
     /// <summary>The producer ID allocator. Available once the node is ready.</summary>
     public ProducerIdAllocator ProducerIds => _core.Broker!.Coordinators.ProducerIds;
 
