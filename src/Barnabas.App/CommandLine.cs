@@ -8,6 +8,7 @@ using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Doctor;
 using Barnabas.App.Commands.LogFiles;
+using Barnabas.App.Commands.Migration;
 using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Commands.Schedules;
 using Barnabas.App.Commands.Security;
@@ -36,13 +37,15 @@ internal static class CommandLine
         if (!isCompletion && UsageErrors.Find(parsed, args) is { } error)
         {
             var exitCode = ErrorOutput.Report(error);
-            return Task.FromResult(parsed.CommandResult.Command.Name == CanStopCommand.Name ? CanStopCommand.Unknown : exitCode);
+            return Task.FromResult(parsed.CommandResult.Command.Name == CanStopCommand.Name ? CanStopCommand.Unknown
+                : args is [MigrateCommand.Name, ..] ? MigrateCommand.Incomplete : exitCode);
         }
 
         // Scripts read exit code 0 of these commands as a positive result, so a stray -h must not succeed.
         var failureCode = args switch
         {
             ["cluster", CanStopCommand.Name, _, _, ..] => CanStopCommand.Unknown,
+            [MigrateCommand.Name, _, _, _, ..] => MigrateCommand.Incomplete,
             ["health", _, _, ..] => 1,
             _ => 0,
         };
@@ -72,7 +75,8 @@ internal static class CommandLine
             ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
             LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),
-            HealthCommand.CreateCommand(), ClusterCommands.CreateCommand(), CreateVersionCommand(), CreateHelpCommand(),
+            HealthCommand.CreateCommand(), ClusterCommands.CreateCommand(), MigrateCommand.CreateCommand(), CreateVersionCommand(),
+            CreateHelpCommand(),
         };
 
         // Outside Windows, /h and /? are file paths, not requests for help.

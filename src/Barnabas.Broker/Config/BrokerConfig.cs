@@ -26,18 +26,21 @@ public sealed class BrokerConfig
     private readonly Dictionary<string, ConfigSetting> _static;
     private readonly Dictionary<string, string> _dynamicDefault;
     private readonly Dictionary<string, string> _dynamic;
+    private readonly ConfigReview? _review;
 
     /// <summary>Creates the startup configuration from settings that were validated individually.</summary>
     /// <exception cref="StartupException">Settings conflict, or require an unsupported feature.</exception>
-    internal BrokerConfig(Dictionary<string, ConfigSetting> settings)
+    internal BrokerConfig(Dictionary<string, ConfigSetting> settings, ConfigReview? review)
         : this(settings, NoSettings, NoSettings)
     {
-        ThrowIfConflict(ConfigRelations.FindAtStart(this));
-        Listeners = ListenerReader.Read(this, HostResolver.System);
-        ThrowIfConflict(ClientCertificates.Find(this));
+        _review = review;
+        var resolver = review?.Resolver ?? HostResolver.System;
+        Reject(ConfigRelations.FindAtStart(this));
+        Listeners = ListenerReader.Read(this, resolver);
+        Reject(ClientCertificates.Find(this));
         SaslConfigReader.CheckSaslKeysApply(this);
-        HttpListen = ListenerReader.ReadHttp(this, HostResolver.System);
-        Controllers = QuorumServers.GetOtherControllers(this, HostResolver.System);
+        HttpListen = Attempt(() => ListenerReader.ReadHttp(this, resolver));
+        Controllers = Attempt(() => QuorumServers.GetOtherControllers(this, resolver)) ?? [];
     }
 
     private BrokerConfig(
@@ -181,20 +184,20 @@ public sealed class BrokerConfig
             {
                 Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = ignoredConflicts,
             };
-            if (ConfigRelations.Find(config) is not { } conflict)
+
+            // Only a configuration under review has conflicts among its static settings.
+            if (ConfigRelations.Find(config).FirstOrDefault(
+                found => found.Keys.Any(key => clusterWide.ContainsKey(key) || perBroker.ContainsKey(key))) is not { } conflict)
             {
                 return config;
             }
 
-            // The static settings are consistent, so every conflict involves at least one dynamic setting.
             ignoredConflicts.Add(conflict);
-            var removed = 0;
             foreach (var key in conflict.Keys)
             {
-                removed += (clusterWide.Remove(key) ? 1 : 0) + (perBroker.Remove(key) ? 1 : 0);
+                clusterWide.Remove(key);
+                perBroker.Remove(key);
             }
-
-            Check.That(removed > 0);
         }
     }
 
@@ -310,6 +313,23 @@ public sealed class BrokerConfig
     /// <summary>Returns where a key was set at startup, for error messages.</summary>
     internal string GetOrigin(string name) => _static.TryGetValue(name, out var setting) ? setting.Origin : "the defaults";
 
+    /// <summary>Throws an error that prevents the startup. Under a <see cref="ConfigReview"/>, records it and returns instead.</summary>
+    internal void Reject(StartupException error) => (_review ?? throw error).Errors.Add(error);
+
+    /// <summary>Runs one step of the startup validation. Under a review, records its error and returns the default value.</summary>
+    internal T? Attempt<T>(Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (StartupException error) when (_review is not null)
+        {
+            _review.Errors.Add(error);
+            return default;
+        }
+    }
+
     private static Dictionary<string, string> FilterValidDynamic(IEnumerable<KeyValuePair<string, string>> values)
     {
         var valid = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -324,12 +344,12 @@ public sealed class BrokerConfig
         return valid;
     }
 
-    private void ThrowIfConflict(ConfigConflict? found)
+    private void Reject(IEnumerable<ConfigConflict> conflicts)
     {
-        if (found is { } conflict)
+        foreach (var conflict in conflicts)
         {
             var key = Array.Find(conflict.Keys, _static.ContainsKey) ?? conflict.Keys[0];
-            throw new StartupException($"{GetOrigin(key)}: {conflict.Message}");
+            Reject(new StartupException($"{GetOrigin(key)}: {conflict.Message}"));
         }
     }
 }

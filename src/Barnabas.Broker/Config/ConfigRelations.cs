@@ -35,39 +35,41 @@ internal static class ConfigRelations
         ("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
     ];
 
-    /// <summary>Returns the first conflict, or null if the configuration is consistent.</summary>
-    public static ConfigConflict? Find(BrokerConfig config) =>
-        CheckValues(config) ?? ClientCertificates.Find(config) ?? CheckSasl(config) ?? ListenerReader.FindUnauthenticatedExposure(config);
+    /// <summary>Returns the conflicts of a configuration with dynamic settings.</summary>
+    public static IEnumerable<ConfigConflict> Find(BrokerConfig config) => CheckValues(config).Concat(ClientCertificates.Find(config))
+        .Concat(config.Listeners.Select(listener => CheckSasl(config, listener)))
+        .Concat(ListenerReader.FindUnauthenticatedExposures(config)).OfType<ConfigConflict>();
 
-    /// <summary>
-    /// Returns the first conflict at startup, including those among read-only keys. Runs before the listeners are parsed.
-    /// </summary>
-    public static ConfigConflict? FindAtStart(BrokerConfig config) =>
-        CheckVoters(config)
-        ?? (config.Network.OverridesError is { } overrides ? new ConfigConflict(["max.connections.per.ip.overrides"], overrides) : null)
-        ?? (config.HasBroker && ReplicationConfig.ValidateSelector(config) is { } selector
-            ? new ConfigConflict(["replica.selector.class"], selector) : null)
-        ?? (AuthorizationConfig.Validate(config) is var (key, access) ? new ConfigConflict([key], access) : null)
-        ?? CheckValues(config)
-        ?? (config.HasBroker && config.ValidateCordonedDirs(config.Items("cordoned.log.dirs")) is { } cordon
-            ? new ConfigConflict(["cordoned.log.dirs"], cordon) : null)
-        ?? (config.NodeId < 0 ? new ConfigConflict(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null);
+    /// <summary>Returns the conflicts at startup, including those among read-only keys. Runs before the listeners are parsed.</summary>
+    public static IEnumerable<ConfigConflict> FindAtStart(BrokerConfig config)
+    {
+        ConfigConflict?[] found =
+        [
+            CheckVoters(config),
+            config.Network.OverridesError is { } overrides ? new ConfigConflict(["max.connections.per.ip.overrides"], overrides) : null,
+            config.HasBroker && ReplicationConfig.ValidateSelector(config) is { } selector
+                ? new ConfigConflict(["replica.selector.class"], selector) : null,
+            AuthorizationConfig.Validate(config) is var (key, access) ? new ConfigConflict([key], access) : null,
+            .. CheckValues(config),
+            config.HasBroker && config.ValidateCordonedDirs(config.Items("cordoned.log.dirs")) is { } cordon
+                ? new ConfigConflict(["cordoned.log.dirs"], cordon) : null,
+            config.NodeId < 0 ? new ConfigConflict(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null,
+        ];
+        return found.OfType<ConfigConflict>();
+    }
 
-    private static ConfigConflict? CheckValues(BrokerConfig config) =>
-        CheckNodeId(config) ?? CheckLogs(config) ?? CheckCleaner(config) ?? CheckCodecs(config) ?? CheckNetwork(config)
-            ?? CheckGroups(config)
-        ?? CheckOrderedPairs(config);
+    private static ConfigConflict?[] CheckValues(BrokerConfig config) =>
+    [
+        CheckNodeId(config), CheckLogs(config), CheckCleaner(config), CheckCodecs(config), CheckNetwork(config), CheckGroups(config),
+        CheckOrderedPairs(config),
+    ];
 
     // At startup the listeners are not parsed yet; the node validates their SASL settings later.
-    private static ConfigConflict? CheckSasl(BrokerConfig config)
+    private static ConfigConflict? CheckSasl(BrokerConfig config, ListenerConfig listener)
     {
         try
         {
-            foreach (var listener in config.Listeners)
-            {
-                _ = listener.UsesSasl ? SaslConfigReader.Read(config, listener.Name) : null;
-            }
-
+            _ = listener.UsesSasl ? SaslConfigReader.Read(config, listener.Name) : null;
             return null;
         }
         catch (StartupException exception)

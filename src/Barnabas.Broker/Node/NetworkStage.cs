@@ -17,11 +17,11 @@ internal sealed class NetworkStage
     public NetworkStage(NodeDependencies dependencies)
     {
         var (config, threads, clock, log) = (dependencies.Config, dependencies.Threads, dependencies.Clock, dependencies.Log);
-        Tls = TlsManager.Open(config, threads, clock, log);
+        Tls = TlsManager.Open(config, threads.Background, clock, log);
         BrokerTransport = Tls?.ToBrokers(dependencies.Transport) ?? dependencies.Transport;
         ControllerTransport = Tls?.ToControllers(dependencies.Transport) ?? dependencies.Transport;
         Audit = new AuditLog(AuditSettings.FromConfig(config), dependencies.Disk, log, new Loop("audit", threads.Background, clock));
-        Sasl = SaslManager.Open(config, threads, clock, log, Audit.OnAuthenticationFailed);
+        Sasl = SaslManager.Open(config, threads.Background, clock, log, Audit.OnAuthenticationFailed);
         Listeners = new NodeListeners(config, dependencies.Transport, threads, clock, dependencies.OpensController, log, Tls, Sasl);
     }
 

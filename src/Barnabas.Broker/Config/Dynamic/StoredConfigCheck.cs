@@ -12,6 +12,9 @@ namespace Barnabas.Broker.Config.Dynamic;
 /// </summary>
 internal static class StoredConfigCheck
 {
+    /// <summary>The topic key that enables tiered storage.</summary>
+    public const string TieredTopicKey = "remote.storage.enable";
+
     private const string TieredStorageKey = "remote.log.storage.system.enable";
     private const int MaxNamedTopics = 100;
 
@@ -23,7 +26,7 @@ internal static class StoredConfigCheck
     /// <exception cref="StartupException">Tiered storage is enabled.</exception>
     public static void CheckNewNode(BrokerConfig config, IDisk disk)
     {
-        if (CheckTieredStorage(config, MetadataImage.Empty) is { } problem
+        if (CheckTieredStorageKey(config) is { } problem
             && !disk.FileExists(Path.Join(config.MetadataLogDir, MetaProperties.FileName)))
         {
             throw new StartupException(problem);
@@ -35,6 +38,22 @@ internal static class StoredConfigCheck
         ?? (DynamicKeys.IsStaticSecurityKey(name) && !HasStaticValue(config, name, value)
             ? $"{name} differs from the static configuration, and Barnabas reads it only from there" : null);
 
+    /// <summary>Returns an error message if the configuration enables tiered storage; otherwise null.</summary>
+    public static string? CheckTieredStorageKey(BrokerConfig config) => !config.Boolean(TieredStorageKey) ? null
+        : $"{config.GetOrigin(TieredStorageKey)}: {TieredStorageKey} is true, but Barnabas does not support tiered storage. "
+            + "Check that no topic has remote.storage.enable=true, then remove the setting";
+
+    /// <summary>Returns an error message if a stored dynamic setting prevents the node from starting; otherwise null.</summary>
+    public static string? CheckDynamicSetting(BrokerConfig config, string name, string value)
+    {
+        // A static value for the same key overrides an unsupported dynamic value, because deleting a dynamic setting requires a running
+        // node.
+        var isUnsupported = SafetyCriticalKeys.Validate(name, value) is not null;
+        return (isUnsupported && config.Static.ContainsKey(name)) || CheckSecuritySetting(config, name, value) is not { } problem ? null
+            : $"the dynamic configuration of broker {config.NodeId} cannot be applied: {problem}. Delete it with kafka-configs, or set "
+                + $"{name} in the static configuration{(isUnsupported ? " to a supported or empty value" : " to the same value")}";
+    }
+
     private static bool HasStaticValue(BrokerConfig config, string name, string value) =>
         config.Static.TryGetValue(name, out var setting) && ConfigRules.Items(setting.Value).SequenceEqual(ConfigRules.Items(value));
 
@@ -43,7 +62,7 @@ internal static class StoredConfigCheck
     {
         var topics = image.Configs.All
             .Where(stored => stored.Resource.Kind == ConfigKind.Topic
-                && bool.TryParse(stored.Values.Find("remote.storage.enable"), out var isTiered) && isTiered
+                && bool.TryParse(stored.Values.Find(TieredTopicKey), out var isTiered) && isTiered
                 && image.Topics.Find(stored.Resource.Name)?.Partitions.Any(partition => HasLocalReplica(config, partition)) == true)
             .Select(stored => stored.Resource.Name).Order(StringComparer.Ordinal).ToList();
         if (topics.Count > 0)
@@ -54,9 +73,7 @@ internal static class StoredConfigCheck
                 + "Run Apache Kafka on this node, and reassign those replicas to other brokers or copy the topics to untiered ones";
         }
 
-        return !config.Boolean(TieredStorageKey) ? null
-            : $"{config.GetOrigin(TieredStorageKey)}: {TieredStorageKey} is true, but Barnabas does not support tiered storage. "
-                + "Check that no topic has remote.storage.enable=true, then remove the setting";
+        return CheckTieredStorageKey(config);
     }
 
     // A replica that a reassignment is still adding does not count. Otherwise the broker could not start, and so would never learn that the
@@ -68,20 +85,7 @@ internal static class StoredConfigCheck
     private static string? CheckDynamicSettings(BrokerConfig config, MetadataImage image)
     {
         var self = new ConfigResource(ConfigKind.Broker, config.NodeId.ToString(CultureInfo.InvariantCulture));
-        foreach (var (name, value) in image.Configs.GetValues(self).Entries.Concat(
-            image.Configs.GetValues(ConfigResource.ClusterDefault).Entries))
-        {
-            // A static value for the same key overrides an unsupported dynamic value, because deleting a dynamic setting requires a running
-            // node.
-            var isUnsupported = SafetyCriticalKeys.Validate(name, value) is not null;
-            if (!(isUnsupported && config.Static.ContainsKey(name)) && CheckSecuritySetting(config, name, value) is { } problem)
-            {
-                return $"the dynamic configuration of broker {config.NodeId} cannot be applied: {problem}. "
-                    + "Delete it with kafka-configs, or set "
-                    + $"{name} in the static configuration{(isUnsupported ? " to a supported or empty value" : " to the same value")}";
-            }
-        }
-
-        return null;
+        return image.Configs.GetValues(self).Entries.Concat(image.Configs.GetValues(ConfigResource.ClusterDefault).Entries)
+            .Select(entry => CheckDynamicSetting(config, entry.Key, entry.Value)).FirstOrDefault(problem => problem is not null);
     }
 }

@@ -25,15 +25,23 @@ public static class ConfigLoader
     public static BrokerConfig Load(ConfigInputs inputs, Action<string>? warn = null)
     {
         var settings = new Dictionary<string, ConfigSetting>(StringComparer.Ordinal);
-        var diagnostics = new Diagnostics(inputs.IsStrict);
+        var diagnostics = new Diagnostics(inputs.IsStrict, inputs.Review);
         if (inputs.File is not null)
         {
             ReadFile(inputs.File, settings);
         }
 
-        foreach (var (key, value) in KafkaEnvironment.JavaOptions(inputs.Environment))
+        inputs.Review?.Settings = settings;
+        try
         {
-            settings[key] = new ConfigSetting(key, value, EnvironmentOriginPrefix + "KAFKA_OPTS");
+            foreach (var (key, value) in KafkaEnvironment.JavaOptions(inputs.Environment))
+            {
+                settings[key] = new ConfigSetting(key, value, EnvironmentOriginPrefix + "KAFKA_OPTS");
+            }
+        }
+        catch (StartupException exception)
+        {
+            diagnostics.Errors.Add(exception);
         }
 
         ReadEnvironment(inputs.Environment, settings, diagnostics);
@@ -60,14 +68,16 @@ public static class ConfigLoader
             SingleNodeProfile.AddRequired(settings);
         }
 
-        var config = Create(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
+        var config = Create(settings, KafkaEnvironment.NewClusterId(inputs.Environment), inputs.Review);
         StartFlags.Check(inputs, config);
 
         // An unreadable secret is only a warning without TLS: such a node often has the same environment as other nodes, but not the volume
         // with the secrets.
         var usesTls = unreadSecrets.Count > 0
             && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.GetControllerListener(config).UsesTls);
-        (usesTls ? diagnostics.Errors : diagnostics.Warnings).AddRange(unreadSecrets);
+        diagnostics.Errors.AddRange(
+            usesTls ? unreadSecrets.Select(problem => new StartupException(problem) { DependsOnHost = true }) : []);
+        diagnostics.Warnings.AddRange(usesTls ? [] : unreadSecrets);
         diagnostics.ThrowIfErrors();
 
         ClientCertificates.WarnAboutExemptListeners(config, diagnostics.Warnings);
@@ -85,6 +95,25 @@ public static class ConfigLoader
 
     /// <summary>Returns whether a key's value must never be shown.</summary>
     public static bool IsSecret(string name) => Find(name) is { IsSensitive: true };
+
+    /// <summary>
+    /// Replaces the text values in a message that came from a provider, and so may be secrets, with their placeholders. Numbers are not
+    /// secrets.
+    /// </summary>
+    internal static string HideResolvedValues(string message, IEnumerable<ConfigSetting> settings)
+    {
+        foreach (var setting in settings)
+        {
+            var isText = Find(setting.Key) is { Type: ConfigType.String or ConfigType.List or ConfigType.Class };
+            if (setting is { UnresolvedValue: not null, Value.Length: > 3 } && isText
+                && message.StartsWith(setting.Origin, StringComparison.Ordinal))
+            {
+                message = message.Replace(setting.Value, setting.UnresolvedValue, StringComparison.OrdinalIgnoreCase);
+            }
+        }
+
+        return message;
+    }
 
     /// <summary>Returns the declaration of a key, ignoring listener and SASL mechanism prefixes, or null if the key is unknown.</summary>
     internal static ConfigKey? Find(string name)
@@ -204,6 +233,19 @@ public static class ConfigLoader
             if (Find(name) is { } key)
             {
                 Validate(key, setting with { Value = setting.Value.Trim() }, settings, providers, diagnostics);
+                if (diagnostics.Errors.Count > problems)
+                {
+                    diagnostics.Review?.Discard(name, key);
+                }
+            }
+            else if (!name.Contains('.') && setting.Origin.Contains(", line ", StringComparison.Ordinal)
+                && UnknownKey.Diagnose(name, setting.Value) is { IsLikelyMistake: false } stray)
+            {
+                // The line may be a part of a password or a private key whose previous line lacks a backslash, so it is not quoted.
+                diagnostics.Add(setting.Origin, stray with
+                {
+                    Message = "an unknown key has no effect; if the line continues a value, end the previous line with a backslash",
+                });
             }
             else if (!IsKnown(name))
             {
@@ -218,6 +260,7 @@ public static class ConfigLoader
         }
 
         diagnostics.ThrowIfErrors();
+        diagnostics.Review?.EndValues();
     }
 
     private static void Validate(
@@ -230,7 +273,7 @@ public static class ConfigLoader
         }
         catch (StartupException exception)
         {
-            diagnostics.Errors.Add(exception.Message);
+            diagnostics.Errors.Add(exception);
             return;
         }
 
@@ -254,47 +297,46 @@ public static class ConfigLoader
         }
     }
 
-    private static BrokerConfig Create(Dictionary<string, ConfigSetting> settings, string? newClusterId)
+    private static BrokerConfig Create(Dictionary<string, ConfigSetting> settings, string? newClusterId, ConfigReview? review)
     {
         try
         {
-            return new BrokerConfig(settings) { NewClusterId = newClusterId };
+            return new BrokerConfig(settings, review) { NewClusterId = newClusterId };
         }
         catch (StartupException exception) when (settings.Values.Any(setting => setting.UnresolvedValue is not null))
         {
-            // The message may contain a secret from a provider, so text values are replaced by their placeholders. Numbers are not secrets.
-            var message = exception.Message;
-            foreach (var setting in settings.Values)
-            {
-                var isText = Find(setting.Key) is { Type: ConfigType.String or ConfigType.List or ConfigType.Class };
-                if (setting is { UnresolvedValue: not null, Value.Length: > 3 } && isText
-                    && message.StartsWith(setting.Origin, StringComparison.Ordinal))
-                {
-                    message = message.Replace(setting.Value, setting.UnresolvedValue, StringComparison.OrdinalIgnoreCase);
-                }
-            }
-
-            throw new StartupException(message);
+            throw new StartupException(HideResolvedValues(exception.Message, settings.Values)) { DependsOnHost = exception.DependsOnHost };
         }
     }
 
     /// <summary>Collects errors and warnings. Owned by the call that loads the configuration.</summary>
-    internal sealed class Diagnostics(bool isStrict)
+    internal sealed class Diagnostics(bool isStrict, ConfigReview? review)
     {
+        public ConfigReview? Review => review;
+
         public List<string> Warnings { get; } = [];
 
-        public List<string> Errors { get; } = [];
+        public List<StartupException> Errors { get; } = review?.Errors ?? [];
 
-        public void AddError(string origin, string problem) => Errors.Add($"{origin}: {problem}");
+        public void AddError(string origin, string problem) => Errors.Add(new StartupException($"{origin}: {problem}"));
 
-        public void Add(string origin, UnknownKey unknown) =>
-            (unknown.IsFatal || isStrict ? Errors : Warnings).Add($"{origin}: {unknown.Message}");
+        public void Add(string origin, UnknownKey unknown)
+        {
+            if (unknown.IsFatal || isStrict)
+            {
+                AddError(origin, unknown.Message);
+            }
+            else
+            {
+                Warnings.Add($"{origin}: {unknown.Message}");
+            }
+        }
 
         public void ThrowIfErrors()
         {
-            if (Errors.Count > 0)
+            if (Errors.Count > 0 && review is null)
             {
-                throw new StartupException(string.Join('\n', Errors));
+                throw new StartupException(string.Join('\n', Errors.Select(error => error.Message)));
             }
         }
     }

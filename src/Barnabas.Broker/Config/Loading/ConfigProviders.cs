@@ -73,7 +73,7 @@ public sealed class ConfigProviders(
         }
 
         return Environment.GetEnvironmentVariable(placeholder.Key)
-            ?? throw Unresolved(setting, placeholder, $"the environment variable {placeholder.Key} is not set");
+            ?? throw NotFound(setting, placeholder, $"the environment variable {placeholder.Key} is not set");
     }
 
     private static bool IsMatch(ConfigSetting setting, Placeholder placeholder, string pattern, string prefix)
@@ -103,7 +103,7 @@ public sealed class ConfigProviders(
         }
 
         return values.GetValueOrDefault(placeholder.Key)
-            ?? throw Unresolved(setting, placeholder, $"{path} has no key '{placeholder.Key}'");
+            ?? throw NotFound(setting, placeholder, $"{path} has no key '{placeholder.Key}'");
     }
 
     private string FromDirectory(ConfigSetting setting, Placeholder placeholder, string prefix)
@@ -113,7 +113,7 @@ public sealed class ConfigProviders(
         var file = Path.Join(folder, placeholder.Key);
         if (placeholder.Key.Length == 0 || Path.GetFileName(placeholder.Key) != placeholder.Key || !File.Exists(file))
         {
-            throw Unresolved(setting, placeholder, $"{folder} has no file '{placeholder.Key}'");
+            throw NotFound(setting, placeholder, $"{folder} has no file '{placeholder.Key}'");
         }
 
         try
@@ -122,7 +122,7 @@ public sealed class ConfigProviders(
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw Unresolved(setting, placeholder, $"{file} cannot be read: {exception.Message}");
+            throw NotFound(setting, placeholder, $"{file} cannot be read: {exception.Message}");
         }
     }
 
@@ -149,6 +149,9 @@ public sealed class ConfigProviders(
     private static string SuggestProviderClass(string provider) =>
         provider.Contains("file", StringComparison.OrdinalIgnoreCase) ? FileClass
         : provider.Contains("dir", StringComparison.OrdinalIgnoreCase) ? DirectoryClass : EnvironmentClass;
+
+    private static StartupException NotFound(ConfigSetting setting, Placeholder placeholder, string reason) =>
+        new(Unresolved(setting, placeholder, reason).Message) { DependsOnHost = true };
 
     private static StartupException Unresolved(ConfigSetting setting, Placeholder placeholder, string reason) =>
         new($"{setting.Origin}: {setting.Key}: {placeholder.Text} cannot be resolved: {reason}");

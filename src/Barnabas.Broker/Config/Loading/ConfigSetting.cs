@@ -45,4 +45,7 @@ public sealed class ConfigInputs
 
     /// <summary>Whether <c>--strict</c> was given, which turns warnings about unknown keys into errors.</summary>
     public bool IsStrict { get; init; }
+
+    /// <summary>Collects the errors so that the validation can continue. If it is null, the first errors end the validation.</summary>
+    internal ConfigReview? Review { get; init; }
 }

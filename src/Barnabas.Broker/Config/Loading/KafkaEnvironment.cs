@@ -67,13 +67,6 @@ internal static class KafkaEnvironment
     {
         foreach (var options in environment.Where(variable => variable.Key == "KAFKA_OPTS").Select(variable => variable.Value))
         {
-            const string Revocation = "-Dcom.sun.net.ssl.checkRevocation=true";
-            if (options.Contains(Revocation, StringComparison.OrdinalIgnoreCase))
-            {
-                throw new StartupException($"environment variable KAFKA_OPTS: {Revocation} is not supported, so revoked certificates would "
-                    + "be accepted. Remove the option, and deny revoked principals with ACLs");
-            }
-
             foreach (var (property, key) in Properties)
             {
                 var (option, at) = ($"-D{property}=", options.IndexOf($"-D{property}=", StringComparison.Ordinal));
@@ -81,6 +74,13 @@ internal static class KafkaEnvironment
                 {
                     yield return new(key, options[(at + option.Length)..].TrimStart('=').Split(' ')[0].Trim('"', '\''));
                 }
+            }
+
+            const string Revocation = "-Dcom.sun.net.ssl.checkRevocation=true";
+            if (options.Contains(Revocation, StringComparison.OrdinalIgnoreCase))
+            {
+                throw new StartupException($"environment variable KAFKA_OPTS: {Revocation} is not supported, so revoked certificates would "
+                    + "be accepted. Remove the option, and deny revoked principals with ACLs");
             }
         }
     }

@@ -60,10 +60,13 @@ internal static class ListenerReader
             }
 
             var protocol = GetProtocol(name, config, isController, origin);
-            var mayBePublic = config.AllowPublic || AuthenticatesClients(config, name, protocol);
+            var mayBePublic = config.AllowPublic || !config.Attempt(() => !AuthenticatesClients(config, name, protocol));
             var isRestrictedToLoopback = endpoint.Address.Host.Length == 0 && !mayBePublic;
-            var bind = Bind(
-                endpoint.Address, $"listener {name}", mayBePublic, UsesSasl(protocol) ? SignedTokenHint : ProtectionHint, origin, resolver);
+            var hint = UsesSasl(protocol) ? SignedTokenHint : ProtectionHint;
+
+            // A review continues with a stand-in for a rejected address, to validate the other settings of the listener.
+            var bind = config.Attempt(() => Bind(endpoint.Address, $"listener {name}", mayBePublic, hint, origin, resolver))
+                ?? new IPEndPoint(IPAddress.Loopback, 0);
             var advertisedEntry = GetAdvertisedAddress(endpoint, Find(advertised, name), isRestrictedToLoopback, resolver);
             listeners.Add(new ListenerConfig(name, protocol, bind, advertisedEntry, isController, isRestrictedToLoopback)
             {
@@ -117,8 +120,8 @@ internal static class ListenerReader
         return string.Join(',', items);
     }
 
-    /// <summary>Returns a conflict if a dynamic setting would disable authentication on a public listener; otherwise null.</summary>
-    public static ConfigConflict? FindUnauthenticatedExposure(BrokerConfig config)
+    /// <summary>Returns a conflict for each public listener on which a dynamic setting would disable authentication.</summary>
+    public static IEnumerable<ConfigConflict> FindUnauthenticatedExposures(BrokerConfig config)
     {
         foreach (var listener in config.Listeners)
         {
@@ -137,14 +140,12 @@ internal static class ListenerReader
                 Array.FindAll(authenticationKeys, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
             if (changed.Length > 0 && !AuthenticatesClients(config, listener.Name, listener.Protocol))
             {
-                return new ConfigConflict(
+                yield return new ConfigConflict(
                     changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
                     + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, "
                     + $"or start with {AllowPublicHint}");
             }
         }
-
-        return null;
     }
 
     /// <summary>Returns whether a listener authenticates every client.</summary>
@@ -328,6 +329,11 @@ internal static class ListenerReader
         };
     }
 
+    /// <summary>Describes a listener that Kafka binds to every interface, and Barnabas only to loopback.</summary>
+    public static string DescribeRestriction(BrokerConfig config, ListenerConfig listener) =>
+        $"{config.GetOrigin("listeners")}: listener {listener.Name} has no host and no authentication, so Barnabas would bind it only to "
+        + $"loopback, and other hosts could not connect; {(listener.UsesSasl ? SignedTokenHint : ProtectionHint)}, or {AllowPublicHint}";
+
     private static IPEndPoint Bind(HostAndPort at, string subject, bool allowPublic, string hint, string origin, HostResolver resolver)
     {
         var address = at.Host switch
@@ -335,7 +341,10 @@ internal static class ListenerReader
             "" => allowPublic ? IPAddress.Any : IPAddress.Loopback,
             "localhost" => IPAddress.Loopback,
             _ => resolver.GetAddresses(at.Host) is [var first, ..] ? first : throw new StartupException(
-                $"{origin}: the host '{at.Host}' of {subject} cannot be resolved; use an address of this host"),
+                $"{origin}: the host '{at.Host}' of {subject} cannot be resolved; use an address of this host")
+            {
+                DependsOnHost = true,
+            },
         };
         if (!allowPublic && !IPAddress.IsLoopback(address))
         {

@@ -32,13 +32,13 @@ internal static class ClientCertificates
         _ => ClientAuthMode.None,
     };
 
-    /// <summary>Returns a conflict if client certificates are configured but no listener would request them; otherwise null.</summary>
-    public static ConfigConflict? Find(BrokerConfig config)
+    /// <summary>Returns a conflict for each setting that asks for client certificates that no listener would request.</summary>
+    public static IEnumerable<ConfigConflict> Find(BrokerConfig config)
     {
         if (config.HasBroker && IsUnused(config)
             && (config.HasController || ListenerReader.GetControllerListener(config).Protocol != SecurityProtocol.Ssl))
         {
-            return new ConfigConflict(
+            yield return new ConfigConflict(
                 [Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
                 + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
         }
@@ -50,13 +50,11 @@ internal static class ClientCertificates
                 && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.GetListenerPrefix(listener.Name) + Key)
                 && !BelongsToOtherRole(name, config))
             {
-                return new ConfigConflict([name],
+                yield return new ConfigConflict([name],
                     $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
                     + "certificate");
             }
         }
-
-        return null;
     }
 
     /// <summary>

@@ -34,8 +34,8 @@ internal static class NodeTokenConfigReader
     {
         var keys = new ListenerKeys(config, listener);
         var jaas = JaasEntries.Find(config, listener, SaslConfigReader.Bearer, SaslConfigReader.BearerModule);
-        CheckPlugins(keys);
-        SaslConfigReader.CheckLoginPlugins(keys, SaslConfigReader.Bearer);
+        CheckPlugins(config, keys);
+        SaslConfigReader.CheckLoginPlugins(config, keys, SaslConfigReader.Bearer);
         var token = new NodeTokenConfig
         {
             UserClaim = keys.Text("sasl.oauthbearer.sub.claim.name", SaslConfigReader.Bearer)!, Renewal = ReadRenewal(keys),
@@ -117,18 +117,18 @@ internal static class NodeTokenConfigReader
             : token with { UserClaim = user, Unsigned = jaas.Options };
     }
 
-    private static void CheckPlugins(ListenerKeys keys)
+    private static void CheckPlugins(BrokerConfig config, ListenerKeys keys)
     {
         if (Text(keys, HandlerKey) is { } handler
             && !Array.Exists(Handlers, known => SaslConfigReader.IsKafkaClass(handler, $"oauthbearer.{known}")))
         {
-            throw UnsupportedPlugin(HandlerKey, handler);
+            config.Reject(UnsupportedPlugin(HandlerKey, handler));
         }
 
         if (Text(keys, RetrieverKey) is { } retriever
             && !Array.Exists(Retrievers, known => SaslConfigReader.IsKafkaClass(retriever, $"oauthbearer.{known}")))
         {
-            throw UnsupportedPlugin(RetrieverKey, retriever);
+            config.Reject(UnsupportedPlugin(RetrieverKey, retriever));
         }
 
         if (Text(keys, SignedKey) is not null && Text(keys, AssertionKey) is null)

@@ -34,7 +34,8 @@ internal static class SaslConfigReader
         }
 
         return new ListenerSaslConfig(
-            [.. names.Select(name => ReadMechanism(config, listener, name.ToUpperInvariant()))],
+            [.. names.Select(name => config.Attempt(() => ReadMechanism(config, listener, name.ToUpperInvariant())))
+                .OfType<SaslMechanismConfig>()],
             (int)keys.Long(FrameKey),
             (int)keys.Long("connection.failed.authentication.delay.ms"));
     }
@@ -70,14 +71,14 @@ internal static class SaslConfigReader
         foreach (var listener in config.Listeners)
         {
             var prefix = ConfigLoader.GetListenerPrefix(listener.Name);
-            if (!listener.UsesSasl && config.Static.Keys.FirstOrDefault(key => key.StartsWith(prefix, StringComparison.Ordinal)
+            foreach (var misplaced in config.Static.Keys.Where(key => !listener.UsesSasl && key.StartsWith(prefix, StringComparison.Ordinal)
                 && (key.EndsWith("." + MechanismsKey, StringComparison.Ordinal)
-                    || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))) is { } misplaced)
+                    || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))))
             {
-                throw new StartupException(
+                config.Reject(new StartupException(
                     $"{config.GetOrigin(misplaced)}: {misplaced} is set, but listener {listener.Name} does not use SASL; set "
                     + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, "
-                    + $"or remove the setting");
+                    + "or remove the setting"));
             }
         }
     }
@@ -117,7 +118,7 @@ internal static class SaslConfigReader
                 + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms");
         }
 
-        CheckLoginPlugins(new ListenerKeys(config, peers.Name), mechanism);
+        CheckLoginPlugins(config, new ListenerKeys(config, peers.Name), mechanism);
         var module = scram is null ? PlainModule : ScramModule;
         var entry = JaasEntries.Find(config, peers.Name, mechanism, module);
         return (entry?.Option("username"), entry?.Option("password")) is not ({ Length: > 0 } user, { } password)
@@ -132,7 +133,7 @@ internal static class SaslConfigReader
         var keys = new ListenerKeys(config, listener);
         var mechanismConfig = new SaslMechanismConfig(mechanism, keys.Long("connections.max.reauth.ms", mechanism));
         var handler = keys.Text(HandlerKey, mechanism) ?? "";
-        CheckLoginPlugins(keys, mechanism);
+        CheckLoginPlugins(config, keys, mechanism);
         if (ScramHash.Find(mechanism) is not null)
         {
             CheckHandler("scram.internals.ScramServerCallbackHandler");
@@ -157,7 +158,7 @@ internal static class SaslConfigReader
         {
             if (handler.Length > 0 && !IsKafkaClass(handler, builtInHandler))
             {
-                throw UnsupportedPlugin(keys, mechanism, handler);
+                config.Reject(UnsupportedPlugin(keys, mechanism, handler));
             }
         }
     }
@@ -173,15 +174,16 @@ internal static class SaslConfigReader
 
     /// <summary>Rejects plugins that would supply this node's credentials for a mechanism that it uses.</summary>
     /// <exception cref="StartupException">Such a plugin is configured.</exception>
-    internal static void CheckLoginPlugins(ListenerKeys keys, string mechanism)
+    internal static void CheckLoginPlugins(BrokerConfig config, ListenerKeys keys, string mechanism)
     {
         foreach (var key in (ReadOnlySpan<string>)["sasl.login.class", "sasl.client.callback.handler.class"])
         {
             if (keys.Text(key, mechanism) is { Length: > 0 } name
                 && !name.StartsWith(SafetyCriticalKeys.KafkaSecurity, StringComparison.Ordinal))
             {
-                throw new StartupException($"{keys.GetOrigin(key, mechanism)}: {key} is {name}, a Java plugin that Barnabas cannot load. "
-                    + "Remove it, and set the credentials in sasl.jaas.config");
+                config.Reject(new StartupException(
+                    $"{keys.GetOrigin(key, mechanism)}: {key} is {name}, a Java plugin that Barnabas cannot load. "
+                    + "Remove it, and set the credentials in sasl.jaas.config"));
             }
         }
     }
@@ -207,7 +209,7 @@ internal static class SaslConfigReader
         if (handler.Length > 0 && !isUnsecured && !IsKafkaClass(handler, "oauthbearer.OAuthBearerValidatorCallbackHandler")
             && !IsKafkaClass(handler, "oauthbearer.secured.OAuthBearerValidatorCallbackHandler"))
         {
-            throw UnsupportedPlugin(keys, Bearer, handler);
+            config.Reject(UnsupportedPlugin(keys, Bearer, handler));
         }
 
         var jwksUrl = NodeTokenConfigReader.ReadEndpointUrl(config, keys, JwksUrlKey);
@@ -230,7 +232,7 @@ internal static class SaslConfigReader
                 + $"token signatures cannot be verified; set {JwksUrlKey} to the URL of the issuer's keys (https://… or file:///…)");
         }
 
-        return new BearerConfig(ReadBearerRules(keys), jwksUrl, keys.Long("sasl.oauthbearer.jwks.endpoint.refresh.ms", Bearer),
+        return new BearerConfig(ReadBearerRules(config, keys), jwksUrl, keys.Long("sasl.oauthbearer.jwks.endpoint.refresh.ms", Bearer),
             keys.Long("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", Bearer))
         {
             Truststore = NodeTokenConfigReader.ReadTruststore(jaas),
@@ -241,7 +243,7 @@ internal static class SaslConfigReader
         IsKafkaClass(handler, "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler")
         || (handler.Length == 0 && jaas?.Options.Keys.Any(option => option.StartsWith(UnsecuredPrefix, StringComparison.Ordinal)) == true);
 
-    private static BearerRules ReadBearerRules(ListenerKeys keys)
+    private static BearerRules ReadBearerRules(BrokerConfig config, ListenerKeys keys)
     {
         const string Issuer = "sasl.oauthbearer.expected.issuer", Audience = "sasl.oauthbearer.expected.audience";
         Check(Issuer, "sasl.oauthbearer.allow.unverified.issuer", "from any issuer with a key in the JWKS");
@@ -260,9 +262,9 @@ internal static class SaslConfigReader
             if (string.IsNullOrEmpty(keys.Text(key, Bearer))
                 && !string.Equals(keys.Text(optOutKey, Bearer), "true", StringComparison.OrdinalIgnoreCase))
             {
-                throw new StartupException($"{keys.GetOrigin(JwksUrlKey, Bearer)}: {key} is not set, "
+                config.Reject(new StartupException($"{keys.GetOrigin(JwksUrlKey, Bearer)}: {key} is not set, "
                     + $"so tokens {tokenDescription} would be accepted; set it, or set "
-                    + $"{optOutKey}=true to allow that");
+                    + $"{optOutKey}=true to allow that"));
             }
         }
     }

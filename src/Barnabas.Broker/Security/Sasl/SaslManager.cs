@@ -7,7 +7,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Security.Sasl.Bearer;
@@ -41,8 +40,8 @@ internal sealed class SaslManager
         (_clock, _log, _failed, _background) = (clock, log, failed, background);
         _users = new ScramUsers(() => Metadata?.Image.Security ?? SecurityImage.Empty, () => ClusterId, config.Tokens?.Keys, background);
         _listeners = Read(config);
-        ToBrokers = CreateCredentials(brokers, "sasl.mechanism.inter.broker.protocol");
-        ToControllers = CreateCredentials(controllers, ControllerKey);
+        ToBrokers = config.Attempt(() => CreateCredentials(brokers, "sasl.mechanism.inter.broker.protocol"));
+        ToControllers = config.Attempt(() => CreateCredentials(controllers, ControllerKey));
         if (config is { HasController: true, HasPeers: true } && ToControllers?.Mechanism is ScramMechanism scram)
         {
             throw new StartupException($"{config.GetOrigin(ControllerKey)}: {ControllerKey} is {scram.Name}, "
@@ -87,13 +86,13 @@ internal sealed class SaslManager
 
     /// <summary>Reads the SASL settings. Returns null if the node does not use SASL.</summary>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="threads">Runs slow work, such as hashing and fetching keys.</param>
+    /// <param name="background">Runs slow work, such as hashing and fetching keys.</param>
     /// <param name="clock">The node's clock.</param>
     /// <param name="log">The operator log.</param>
     /// <param name="failed">Called when a client fails to authenticate.</param>
     /// <exception cref="StartupException">A setting is missing or invalid.</exception>
     public static SaslManager? Open(
-        BrokerConfig config, INodeThreads threads, IClock clock, OperatorLog log, AuthenticationFailedHandler failed)
+        BrokerConfig config, ILoopHost background, IClock clock, OperatorLog log, AuthenticationFailedHandler failed)
     {
         var (brokers, controllers) = (ListenerReader.GetInterBrokerListener(config), ListenerReader.GetControllerListener(config));
         if (!brokers.UsesSasl && !controllers.UsesSasl && !config.Listeners.Any(listener => listener.UsesSasl))
@@ -103,7 +102,7 @@ internal sealed class SaslManager
 
         return CryptoLibrary.GetError("SASL authentication needs") is { } problem
             ? throw new StartupException(problem)
-            : new SaslManager(config, brokers, controllers, new Loop("sasl", threads.Background, clock), clock, log, failed);
+            : new SaslManager(config, brokers, controllers, new Loop("sasl", background, clock), clock, log, failed);
     }
 
     /// <summary>Returns a listener's current SASL settings, or null if it does not use SASL.</summary>

@@ -5,7 +5,6 @@ using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Node;
 using Barnabas.Cluster.Security;
 
 namespace Barnabas.Broker.Security.Tls;
@@ -33,10 +32,10 @@ internal sealed class TlsManager
     private BrokerConfig _config;
 
     private TlsManager(
-        BrokerConfig config, PeerListener brokers, PeerListener controllers, INodeThreads threads, IClock clock, OperatorLog log)
+        BrokerConfig config, PeerListener brokers, PeerListener controllers, ILoopHost background, IClock clock, OperatorLog log)
     {
         (_config, _log) = (config, log);
-        _loop = new Loop("tls", threads.Background, clock);
+        _loop = new Loop("tls", background, clock);
         _timer = new LoopTimer(_loop, Reload);
         _handshakeFailures = new HandshakeFailureLog(new NetworkLog(Warning: message => log.Warn("tls", message)));
         var now = DateTimeOffset.FromUnixTimeMilliseconds(clock.WallMs);
@@ -44,8 +43,9 @@ internal sealed class TlsManager
         {
             var source =
                 Open($"listener {listener.Name}", listener.Advertised.Host, settings => TlsSettings.ForListener(settings, listener), now);
-            _listeners.Add(listener.Name, new ListenerTls(
-                source, listener.Protocol == SecurityProtocol.Ssl ? PrincipalMapping.ForListener(config, listener.Name) : null, CaUsage));
+            var mapping = listener.Protocol == SecurityProtocol.Ssl
+                ? config.Attempt(() => PrincipalMapping.ForListener(config, listener.Name)) : null;
+            _listeners.Add(listener.Name, new ListenerTls(source, mapping, CaUsage));
         }
 
         _toBrokers = OpenClientSource(brokers, now);
@@ -59,7 +59,7 @@ internal sealed class TlsManager
 
     /// <summary>Loads the keys and certificates. Returns null if the node does not use TLS. Blocks.</summary>
     /// <exception cref="StartupException">A file is missing or unreadable, or a key does not match its certificate.</exception>
-    public static TlsManager? Open(BrokerConfig config, INodeThreads threads, IClock clock, OperatorLog log)
+    public static TlsManager? Open(BrokerConfig config, ILoopHost background, IClock clock, OperatorLog log)
     {
         var (brokers, controllers) = (ListenerReader.GetInterBrokerListener(config), ListenerReader.GetControllerListener(config));
         if (!brokers.UsesTls && !controllers.UsesTls && !config.Listeners.Any(listener => listener.UsesTls))
@@ -68,7 +68,7 @@ internal sealed class TlsManager
         }
 
         return OpenSsl.LoadError is { } problem
-            ? throw new StartupException(problem) : new TlsManager(config, brokers, controllers, threads, clock, log);
+            ? throw new StartupException(problem) : new TlsManager(config, brokers, controllers, background, clock, log);
     }
 
     /// <summary>Returns a listener's TLS settings, or null for plaintext.</summary>

@@ -38,16 +38,25 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     /// <exception cref="StartupException">A store is missing, unreadable or inconsistent.</exception>
     public void Open(BrokerConfig config, DateTimeOffset now)
     {
+        var settings = getSettings(config);
+        if (FindMissingStore(settings) is { } missing)
+        {
+            config.Reject(new StartupException($"{description}: {missing}"));
+            return;
+        }
+
         try
         {
-            Load(getSettings(config));
+            Load(settings);
+            WarnIfExpiring(now);
         }
         catch (CertificateStoreException exception)
         {
-            throw new StartupException($"{description}: {exception.Message}", exception);
+            config.Reject(new StartupException($"{description}: {exception.Message}", exception)
+            {
+                DependsOnHost = exception.InnerException is IOException or UnauthorizedAccessException,
+            });
         }
-
-        WarnIfExpiring(now);
     }
 
     /// <summary>Reloads the stores if they have changed and are valid. May block.</summary>
@@ -130,17 +139,17 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
             : TlsContext.ForClient(settings, keystore, trusted), keystore);
     }
 
+    private string? FindMissingStore(TlsSettings settings) => !_isServer ? null
+        : settings.Keystore is null ? "no certificate is configured; set ssl.keystore.location"
+        : settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null
+            ? "client certificates are enabled, but no truststore is configured; set ssl.truststore.location"
+        : null;
+
     private void Check(TlsSettings settings, CertificateStore? keystore)
     {
-        if (_isServer && keystore is null)
+        if (FindMissingStore(settings) is { } missing)
         {
-            throw new CertificateStoreException("no certificate is configured; set ssl.keystore.location");
-        }
-
-        if (_isServer && settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null)
-        {
-            throw new CertificateStoreException(
-                "client certificates are enabled, but no truststore is configured; set ssl.truststore.location");
+            throw new CertificateStoreException(missing);
         }
 
         if (keystore is { Key: null })

@@ -85,11 +85,11 @@ public sealed class StoredConfigTests
         Assert.Contains("orders-0 from broker 1", line);
     }
 
-    private static MetadataRecord Tiered(string topic, string value) =>
+    internal static MetadataRecord Tiered(string topic, string value) =>
         Records.Config(ConfigKind.Topic, topic, "remote.storage.enable", value);
 
     /// <summary>Puts records into the bootstrap checkpoint, from which they reach the log without validation.</summary>
-    private static TestNode Format(params MetadataRecord[] records)
+    internal static TestNode Format(params MetadataRecord[] records)
     {
         var node = TestNode.With(["data"]);
         var config = BrokerConfig.FromSettings(KeyValuePair.Create("log.dirs", node.Data)).WithBootstrapUsers(records);

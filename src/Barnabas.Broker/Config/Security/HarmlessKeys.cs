@@ -1,8 +1,8 @@
-namespace Barnabas.Tests.Conventions;
+namespace Barnabas.Broker.Config.Security;
 
 /// <summary>
 /// The keys that Barnabas accepts and ignores, each under the reason why that cannot weaken security or lose data. A key without effect
-/// that is not listed here belongs in <see cref="Barnabas.Broker.Config.Security.SafetyCriticalKeys"/>.
+/// that is not listed here belongs in <see cref="SafetyCriticalKeys"/>. Immutable.
 /// </summary>
 internal static class HarmlessKeys
 {
