@@ -30,3 +30,12 @@ public sealed class OnKafkaAttribute : DataAttribute
 
     public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Kafka, .. _arguments]];
 }
+
+/// <summary>Runs a theory against Apache Kafka 4.4, for a fixture that starts that version. Skipped if it is not installed.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class OnKafka44Attribute : DataAttribute
+{
+    public OnKafka44Attribute() => Skip = Needs.GetSkipReason([Need.Kafka44])!;
+
+    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Kafka]];
+}

@@ -12,10 +12,12 @@ internal sealed class KafkaProcess : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-kafka-").FullName;
     private readonly ConcurrentQueue<string> _output = new();
+    private readonly string _version;
     private readonly Process _process;
 
-    public KafkaProcess()
+    public KafkaProcess(string version = "4.3.1", IReadOnlyDictionary<string, string>? settings = null)
     {
+        _version = version;
         Port = Ports.Take();
         var controller = Ports.Take();
         var properties = Path.Combine(_folder, "server.properties");
@@ -27,7 +29,7 @@ internal sealed class KafkaProcess : IDisposable
             $"log.dirs={Path.Combine(_folder, "data")}",
             "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=5", "transaction.state.log.replication.factor=1",
             "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=5",
-            .. BrokersFixture.Settings.Select(setting => $"{setting.Key}={setting.Value}"),
+            .. (settings ?? BrokersFixture.Settings).Select(setting => $"{setting.Key}={setting.Value}"),
         ]);
         using (var format = Start(
             "storage", "format", "--standalone", "-t", Uuid(), "-c", properties, "--add-scram",
@@ -63,11 +65,11 @@ internal sealed class KafkaProcess : IDisposable
 
     private Process Start(params string[] arguments)
     {
-        var start = new ProcessStartInfo(ApacheKafka.Launcher, arguments)
+        var start = new ProcessStartInfo(ApacheKafka.GetLauncher(_version), arguments)
         {
             RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = _folder,
         };
-        start.Environment["KAFKA_VERSION"] = "4.3.1";
+        start.Environment["KAFKA_VERSION"] = _version;
         var process = Programs.Start(start);
         process.OutputDataReceived += (_, line) => RecordOutput(line.Data);
         process.ErrorDataReceived += (_, line) => RecordOutput(line.Data);
