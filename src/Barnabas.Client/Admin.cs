@@ -76,6 +76,9 @@ public sealed class Admin : IAsyncDisposable, IDisposable
     /// <summary>Sends requests for diagnoses and cluster operations, which the public API does not cover.</summary>
     internal AdminCalls Calls { get; }
 
+    /// <summary>The connections, for reading records without a consumer.</summary>
+    internal ClientCore Core => _client;
+
     /// <summary>Fails pending calls, and closes all connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();
 

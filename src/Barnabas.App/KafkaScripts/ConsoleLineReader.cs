@@ -1,6 +1,6 @@
 using System.Text;
 using Barnabas.App.Output;
-using Barnabas.App.Records;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.KafkaScripts;
 

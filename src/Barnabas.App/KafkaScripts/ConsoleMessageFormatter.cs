@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
-using Barnabas.App.Records;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -4,6 +4,7 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Records;
 

@@ -1,4 +1,5 @@
 using Barnabas.App.Output;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Records;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.App.Output;
 using Barnabas.Client;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Records;
 

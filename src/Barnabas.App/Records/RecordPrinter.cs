@@ -1,6 +1,8 @@
 using System.Buffers;
 using Barnabas.App.Output;
 using Barnabas.Client;
+using Barnabas.Client.Browsing;
+using Barnabas.Client.Browsing.Filters;
 
 namespace Barnabas.App.Records;
 
@@ -25,6 +27,9 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
 
     /// <summary>Stops when no record arrives for this time; null to wait forever.</summary>
     public TimeSpan? IdleTimeout { get; init; }
+
+    /// <summary>Selects the records to print; null for all.</summary>
+    public RecordFilter? Filter { get; init; }
 
     /// <summary>True if the consumer has a group and <c>enable.auto.commit</c>.</summary>
     public bool Commits { get; init; }
@@ -61,6 +66,12 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
         cancellationToken.ThrowIfCancellationRequested();
     }
 
+    private static RecordView CreateView(ConsumeRecord<byte[]?, byte[]?> record) => new()
+    {
+        Partition = record.Partition.Partition, Offset = record.Offset, TimestampMs = record.TimestampMs, Key = record.Key,
+        Value = record.Value, Headers = record.Headers.Read(),
+    };
+
     private async Task PrintAsync(CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -87,6 +98,11 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
             }
 
             var record = records.Current;
+            if (Filter is not null && Filter.Evaluate(CreateView(record)) != FilterResult.Match)
+            {
+                continue;
+            }
+
             write(
                 new PlainRecord(
                     record.Topic, record.Partition.Partition, record.Offset, record.TimestampMs, record.Key, record.Value,

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Barnabas.App.Output;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Records;
 

@@ -2,10 +2,10 @@ using System.CommandLine;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
-using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Commands.Administration;
 

@@ -8,6 +8,7 @@ using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
+using Barnabas.Client.Browsing;
 using Barnabas.Log;
 using Barnabas.Log.Inspection;
 using Barnabas.Protocol.Records;

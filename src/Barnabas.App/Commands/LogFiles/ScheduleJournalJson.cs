@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Barnabas.App.Records;
+using Barnabas.Client.Browsing;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.LogFiles;

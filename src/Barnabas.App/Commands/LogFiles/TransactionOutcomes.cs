@@ -1,5 +1,5 @@
-using Barnabas.App.Records;
 using Barnabas.Base;
+using Barnabas.Client.Browsing;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.App.Commands.LogFiles;

@@ -7,6 +7,8 @@ using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Client.Browsing;
+using Barnabas.Client.Browsing.Filters;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 
@@ -56,6 +58,13 @@ internal sealed class ConsumeCommand
     private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }
         .AtLeast(0);
 
+    private readonly Option<string?> _where = new("--where")
+    {
+        Description = "Print only the records that contain this text, "
+            + "or that match an expression such as 'key == \"42\" && value.amount > 10'",
+        HelpName = "FILTER",
+    };
+
     private readonly Option<string?> _group = new Option<string?>("--group", "-g")
     {
         Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
@@ -68,7 +77,7 @@ internal sealed class ConsumeCommand
         var command = new Command("consume", "Print the records of topics")
         {
             self._topics, self._regex, self._from, self._fromBeginning, self._until, self._count, self._exit, self._format, self._delimiter,
-            self._noNewline, self._partition, self._group,
+            self._noNewline, self._partition, self._where, self._group,
         };
         ConnectionOptions.Shared.AddTo(command, ClientKinds.Consumer);
         command.SetCheckedAction(self.RunAsync);
@@ -83,8 +92,14 @@ internal sealed class ConsumeCommand
         var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
             ? RecordPosition.Parse(_from.Name, start) : null;
         var until = parsed.GetValue(_until) is { } end ? RecordPosition.Parse(_until.Name, end) : null;
+        var filter = parsed.GetValue(_where) is { } condition ? RecordFilter.Parse(condition) : null;
         var options = await ConnectionOptions.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
         ApplyFlags(parsed, from, options);
+        if (filter is not null && options.GroupId is not null)
+        {
+            throw new ArgumentException("--where cannot be combined with a group, which would commit the records that are not printed");
+        }
+
         var startsAtEnd = from is null && options is { GroupId: null, OffsetReset: OffsetReset.Latest };
         if (startsAtEnd && until is not null)
         {
@@ -126,7 +141,7 @@ internal sealed class ConsumeCommand
         await new RecordPrinter(consumer, write, output)
         {
             MaxCount = parsed.GetValue(_count) ?? long.MaxValue, Commits = options.GroupId is not null && options.EnableAutoCommit,
-            Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId),
+            Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId), Filter = filter,
         }.RunAsync(cancellationToken).ConfigureAwait(false);
         return 0;
     }

@@ -9,6 +9,7 @@ using Barnabas.App.Records;
 using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 

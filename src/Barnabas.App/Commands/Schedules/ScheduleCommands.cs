@@ -3,10 +3,10 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
-using Barnabas.App.Records;
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Browsing;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Schedules;

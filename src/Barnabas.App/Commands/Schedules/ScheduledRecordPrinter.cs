@@ -4,6 +4,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Commands.Schedules;
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.Tests.App.Commands;
 

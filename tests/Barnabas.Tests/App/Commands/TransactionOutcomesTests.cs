@@ -1,6 +1,7 @@
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Records;
 using Barnabas.Client;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.Tests.App.Commands;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 
-namespace Barnabas.App.Records;
+namespace Barnabas.Client.Browsing;
 
 /// <summary>
 /// Writes records as JSON lines. Bytes that are not UTF-8 are written as Base64, in a field with the suffix <c>Base64</c>. Stateless.

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Barnabas.App.Records;
+namespace Barnabas.Client.Browsing;
 
 /// <summary>Formats and parses timestamps, in UTC and to the millisecond. Stateless.</summary>
 internal static partial class RecordTime

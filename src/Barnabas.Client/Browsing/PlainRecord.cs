@@ -1,4 +1,4 @@
-namespace Barnabas.App.Records;
+namespace Barnabas.Client.Browsing;
 
 /// <summary>A record with raw bytes, as the commands print and read it. Immutable.</summary>
 /// <param name="Topic">The topic; null if unknown.</param>

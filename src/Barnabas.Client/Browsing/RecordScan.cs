@@ -1,0 +1,144 @@
+using System.Diagnostics;
+using Barnabas.Base;
+using Barnabas.Client.Partitioners;
+
+namespace Barnabas.Client.Browsing;
+
+/// <summary>
+/// Searches fixed offset ranges of a topic, and merges the matches of the partitions by timestamp. It finishes by fetch position, because
+/// compaction and transaction markers leave offsets without records. Its memory does not depend on the size of the topic. Used by one
+/// caller.
+/// </summary>
+internal sealed class RecordScan : IDisposable
+{
+    private const int MaxConcurrentFetches = 8, MaxBufferedRecords = 4000;
+    private const long MaxBufferedBytes = 16 << 20;
+
+    private readonly TopicReader _reader;
+    private readonly ScanOptions _options;
+    private readonly BatchDecoder _decoder;
+    private readonly List<PartitionScan> _partitions;
+    private readonly PriorityQueue<PartitionScan, (bool IsUnlikely, long Time, int Partition)> _queue = new();
+    private readonly int[] _likelyPartitions;
+    private readonly long _startTimestamp = Stopwatch.GetTimestamp();
+
+    public RecordScan(TopicReader reader, IEnumerable<OffsetRange> ranges, ScanOptions options)
+    {
+        (_reader, _options) = (reader, options);
+        _decoder = new BatchDecoder((partition, offset, reason) =>
+            Report.Problems.TryAdd(partition, $"the batch at offset {offset} was skipped, because {reason}"));
+        var unread = ranges.Where(range => range.Length > 0).ToList();
+        var count = Math.Max(unread.Count, 1);
+        var maxBuffered = (Math.Clamp(MaxBufferedRecords / count, 1, Math.Max(options.MaxMatches, 1)), MaxBufferedBytes / count);
+        _partitions = [.. unread.Select(range => new PartitionScan(reader.Topic.Name, range, options, Report, maxBuffered))];
+        _likelyPartitions = options.Filter?.RequiredKey is not { } key ? []
+            : [.. new[] { KeyHash.Murmur2, KeyHash.Crc32 }.Select(
+                hash => KeyPartitioner.GetPartition(key, hash, reader.Topic.Partitions.Count))];
+        _partitions.ForEach(Enqueue);
+    }
+
+    public ScanReport Report { get; } = new();
+
+    /// <summary>Whether the scan has reached a limit, or has nothing more that it can read.</summary>
+    public bool IsFinished => _queue.Count == 0 || Report.Matches >= _options.MaxMatches
+        || (!_queue.Peek().HasMatch
+            && (Report.Bytes >= _options.MaxBytes || Stopwatch.GetElapsedTime(_startTimestamp) >= _options.MaxDuration));
+
+    /// <summary>The offsets that are not covered. Another scan of them continues this one, without a gap or a repetition.</summary>
+    public List<OffsetRange> Remaining => [.. _partitions.Select(partition => partition.Remaining).Where(range => range.Length > 0)];
+
+    /// <summary>Runs one round of fetches, and returns the matches that are now next in order, if any.</summary>
+    /// <exception cref="BarnabasException">The principal may not read the topic.</exception>
+    public async Task<List<FoundRecord>> ReadAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var waiting = new List<PartitionScan>();
+        while (waiting.Count < MaxConcurrentFetches && _queue.TryPeek(out var next, out _) && !next.HasMatch
+            && (waiting.Count == 0 || IsUnlikely(next) == IsUnlikely(waiting[0])))
+        {
+            waiting.Add(_queue.Dequeue());
+        }
+
+        await FetchAsync(waiting, cancellationToken).ConfigureAwait(false);
+        var matches = new List<FoundRecord>();
+        for (; Report.Matches < _options.MaxMatches && _queue.TryPeek(out var next, out _) && next.HasMatch; Report.Matches++)
+        {
+            matches.Add(_queue.Dequeue().Take());
+            Enqueue(next);
+        }
+
+        return matches;
+    }
+
+    /// <summary>Runs the scan until it is finished, and returns all its matches.</summary>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
+    public async Task<List<FoundRecord>> ReadToEndAsync(CancellationToken cancellationToken)
+    {
+        var matches = new List<FoundRecord>();
+        while (!IsFinished)
+        {
+            matches.AddRange(await ReadAsync(cancellationToken).ConfigureAwait(false));
+        }
+
+        return matches;
+    }
+
+    public void Dispose() => _decoder.Dispose();
+
+    private bool IsUnlikely(PartitionScan partition) => !_likelyPartitions.Contains(partition.Partition);
+
+    private void Enqueue(PartitionScan partition)
+    {
+        if (!partition.IsDone)
+        {
+            var time = _options.IsNewestFirst ? ~partition.NextTimestampMs : partition.NextTimestampMs;
+            _queue.Enqueue(partition, (IsUnlikely(partition), time, partition.Partition));
+        }
+    }
+
+    // The fetches overlap, but one thread at a time decodes. A search therefore takes at most one core from a broker in the same process.
+    private async Task FetchAsync(List<PartitionScan> partitions, CancellationToken cancellationToken)
+    {
+        var fetches = partitions.ConvertAll(partition =>
+        {
+            var (offset, maxBytes) = partition.PlanFetch();
+            return _reader.FetchAsync(partition.Partition, offset, maxBytes, cancellationToken);
+        });
+        try
+        {
+            foreach (var (partition, fetch) in partitions.Zip(fetches))
+            {
+                await ApplyAsync(partition, fetch, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            await ((Task)Task.WhenAll(fetches)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            fetches.FindAll(fetch => fetch.IsCompletedSuccessfully).ForEach(fetch => fetch.Result.Dispose());
+        }
+    }
+
+    private async Task ApplyAsync(PartitionScan partition, Task<FetchedBatches> fetch, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var fetched = await fetch.ConfigureAwait(false);
+            if (fetched.Result.Error == ErrorCode.OffsetOutOfRange)
+            {
+                partition.Clamp(await _reader.GetRangesAsync([partition.Partition], cancellationToken).ConfigureAwait(false) is [var log]
+                    ? log : throw new BarnabasException(ErrorCode.RequestTimedOut, "the leader does not respond"));
+            }
+            else
+            {
+                partition.Apply(fetched, _decoder);
+            }
+
+            Enqueue(partition);
+        }
+        catch (BarnabasException error) when (error.Error is not (ErrorCode.TopicAuthorizationFailed or ErrorCode.SaslAuthenticationFailed))
+        {
+            // The partition leaves the queue, but its offsets remain, so that a later scan can cover them.
+            Report.Problems.TryAdd(partition.Partition, error.Message);
+        }
+    }
+}
