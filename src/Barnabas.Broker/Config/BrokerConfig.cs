@@ -97,6 +97,9 @@ public sealed class BrokerConfig
     /// <summary>The HTTP endpoint for health checks and metrics, or null if disabled. Port 0 selects a free port.</summary>
     public IPEndPoint? HttpListen { get; private init; }
 
+    /// <summary>Whether an address is set for the web console.</summary>
+    internal bool HasConsole => Text(ConsoleConfig.ListenKey) is { Length: > 0 } and not ConsoleConfig.Off;
+
     /// <summary>Returns whether <c>cordoned.log.dirs</c> excludes a log directory from receiving new partitions.</summary>
     public bool IsCordoned(string directory) =>
         Array.Exists(Items("cordoned.log.dirs"), item => item == "*" || DirectoryPath.Normalize(item) == directory);

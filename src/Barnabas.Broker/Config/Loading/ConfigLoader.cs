@@ -54,6 +54,10 @@ public static class ConfigLoader
         if (inputs.File is null)
         {
             SingleNodeProfile.AddAll(settings);
+            if (inputs.HasConsole)
+            {
+                SingleNodeProfile.AddConsole(settings, usesFreePorts: inputs.Listen is "0" or [.., ':', '0']);
+            }
         }
         else
         {

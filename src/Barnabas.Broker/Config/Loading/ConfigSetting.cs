@@ -43,6 +43,9 @@ public sealed class ConfigInputs
     /// <summary>The keystore for the client listeners, from <c>--tls</c>.</summary>
     public string? Tls { get; init; }
 
+    /// <summary>Whether the program contains the web console, which a start without a file then enables.</summary>
+    internal bool HasConsole { get; init; }
+
     /// <summary>Whether <c>--strict</c> was given, which turns warnings about unknown keys into errors.</summary>
     public bool IsStrict { get; init; }
 }

@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Config.Loading;
 /// </summary>
 internal static class ListenerReader
 {
-    private const string StartFlag = "--listen";
+    private const string StartFlag = "--listen", HttpKey = "barnabas.http.listen";
 
     private const string ProtectionHint = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
         SignedTokenHint = "it accepts unsigned tokens, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
@@ -78,19 +78,25 @@ internal static class ListenerReader
 
     /// <summary>Returns the HTTP endpoint, or null if HTTP is disabled. The rules for public listeners apply.</summary>
     /// <exception cref="StartupException">The address is malformed, cannot be resolved, or is public without permission.</exception>
-    public static IPEndPoint? ReadHttp(BrokerConfig config, HostResolver resolver)
-    {
-        const string Key = "barnabas.http.listen";
-        if (config.Text(Key) is not { Length: > 0 } text)
-        {
-            return null;
-        }
+    public static IPEndPoint? ReadHttp(BrokerConfig config, HostResolver resolver) => config.Text(HttpKey) is { Length: > 0 } text
+        ? ReadEndPoint(text, HttpKey, config.AllowPublic, "use a loopback address", config.GetOrigin(HttpKey), resolver)
+        : null;
 
+    /// <summary>Parses <c>PORT</c> or <c>HOST:PORT</c>.</summary>
+    /// <param name="text">The value.</param>
+    /// <param name="name">The key or the option, for messages.</param>
+    /// <param name="mayBePublic">Whether addresses other than loopback are allowed.</param>
+    /// <param name="hint">How to avoid the error for a public address.</param>
+    /// <param name="origin">Where the value comes from, for messages.</param>
+    /// <param name="resolver">Resolves the host.</param>
+    /// <inheritdoc cref="ReadHttp" path="/exception"/>
+    public static IPEndPoint ReadEndPoint(string text, string name, bool mayBePublic, string hint, string origin, HostResolver resolver)
+    {
         // A port without a host always binds to loopback, even if public listeners are allowed.
         var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return HostAndPort.TryParse(isPort ? $"localhost:{text}" : text, out var at)
-            ? Bind(at, Key, config.AllowPublic, "use a loopback address", config.GetOrigin(Key), resolver)
-            : throw new StartupException($"{config.GetOrigin(Key)}: {Key}: '{text}' is not PORT or HOST:PORT, for example 9080");
+            ? Bind(at, name, mayBePublic, hint, origin, resolver)
+            : throw new StartupException($"{origin}: {name}: '{text}' is not PORT or HOST:PORT, for example 9080");
     }
 
     /// <summary>

@@ -38,6 +38,10 @@ internal static class SingleNodeProfile
         AddRequired(settings);
     }
 
+    /// <summary>Adds the default address of the web console.</summary>
+    public static void AddConsole(Dictionary<string, ConfigSetting> settings, bool usesFreePorts) =>
+        Add(settings, [(ConsoleConfig.ListenKey, usesFreePorts ? "127.0.0.1:0" : ConsoleConfig.DefaultListen)]);
+
     /// <summary>Adds the defaults for required keys that are still missing.</summary>
     public static void AddRequired(Dictionary<string, ConfigSetting> settings)
     {

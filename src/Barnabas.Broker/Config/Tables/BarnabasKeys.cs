@@ -32,6 +32,16 @@ internal static class BarnabasKeys
             The maximum backoff between two fetches of a lagging partition while producers write to the leader.
         barnabas.http.listen | string | null | read-only
             The HTTP address for health checks and metrics, as PORT (on loopback) or HOST:PORT. HTTP is disabled by default.
+        barnabas.console.listen | string | null | read-only
+            The address of the web console, as PORT (on loopback), HOST:PORT or off. Without a properties file, the default is 127.0.0.1:9070.
+        barnabas.console.url | string | null | read-only
+            The public URL of the web console behind a proxy, which sets its allowed host, its origin and its path prefix.
+        barnabas.console.listener.name | string | null | read-only
+            The listener through which the visitors of the web console act. Defaults to the first client listener that it can use.
+        barnabas.console.tls | boolean | null | read-only
+            Whether the web console uses HTTPS, with the keystore of its listener. Defaults to true if that listener uses TLS.
+        barnabas.console.read.only | boolean | false | read-only
+            Whether the web console rejects every change.
         barnabas.insecure.allow.public | boolean | false | read-only
             Whether a listener without authentication may bind to an address other than loopback.
         barnabas.ssl.client.keystore.location | string | null | read-only
