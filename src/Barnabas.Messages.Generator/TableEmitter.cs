@@ -5,6 +5,8 @@ namespace Barnabas.Messages.Generator;
 /// <summary>Emits the <c>ApiKey</c> enum, the API metadata, and the tables that map keys and names to message classes.</summary>
 internal static class TableEmitter
 {
+    private const int FirstPrivateKey = 32000;
+
     public static void Emit(CodeWriter code, IReadOnlyList<SchemaFile> files)
     {
         var apis = files.Where(file => file.ApiKey >= 0).OrderBy(file => file.ApiKey).ToList();
@@ -15,8 +17,8 @@ internal static class TableEmitter
             EmitFamily(code, family.Key, family.SelectMany(file => file.Messages).OrderBy(message => message.Key).ToList());
         }
 
-        EmitMessageTable(
-            code, files.SelectMany(file => file.Messages).OrderBy(message => message.Name, System.StringComparer.Ordinal).ToList());
+        var kafkaMessages = files.Where(file => file.ApiKey < FirstPrivateKey).SelectMany(file => file.Messages);
+        EmitMessageTable(code, kafkaMessages.OrderBy(message => message.Name, System.StringComparer.Ordinal).ToList());
     }
 
     private static void EmitKeys(CodeWriter code, List<SchemaFile> apis)
@@ -33,7 +35,12 @@ internal static class TableEmitter
     private static void EmitApiTable(CodeWriter code, List<SchemaFile> apis)
     {
         code.Summary("The metadata of every API, by key.").Open("public static class ApiTable");
-        code.Summary("The highest key plus one.").Line($"public const int KeyCount = {apis.Max(api => api.ApiKey) + 1};").Line();
+        var kafkaKeys = apis.Where(api => api.ApiKey < FirstPrivateKey).Max(api => api.ApiKey) + 1;
+        var privateKeys = apis.Max(api => api.ApiKey) + 1 - FirstPrivateKey;
+        code.Summary("The first key of the APIs that Kafka does not have.");
+        code.Line($"public const short FirstPrivateKey = {FirstPrivateKey};");
+        code.Summary("The length of an array that is indexed by <see cref=\"GetIndex\"/>.");
+        code.Line($"public const int KeyCount = {kafkaKeys + privateKeys};").Line();
         code.Line("private static readonly ApiInfo[] Every =").Line("[");
         foreach (var api in apis)
         {
@@ -44,10 +51,16 @@ internal static class TableEmitter
         code.Line("private static readonly ApiInfo?[] ByKey = Index();").Line();
         code.Summary("All APIs, in key order.").Line("public static ReadOnlySpan<ApiInfo> All => Every;").Line();
         code.Open("private static ApiInfo?[] Index()").Line("var byKey = new ApiInfo?[KeyCount];");
-        code.Line("foreach (var api in Every) byKey[(int)api.Key] = api;").Line("return byKey;").Close().Line();
+        code.Line("foreach (var api in Every) byKey[GetIndex(api.Key)] = api;").Line("return byKey;").Close().Line();
         code.Summary("Returns an API's metadata, or null if the key is unknown.");
-        code.Line("public static ApiInfo? Find(short key) => (uint)key < KeyCount ? ByKey[key] : null;").Line();
-        code.Summary("Returns an API's metadata.").Line("public static ApiInfo Get(ApiKey key) => ByKey[(int)key]!;").Line();
+        code.Line($"public static ApiInfo? Find(short key) => (uint)key < {kafkaKeys} ? ByKey[key]");
+        code.Line($"    : (uint)(key - FirstPrivateKey) < {privateKeys} ? Get((ApiKey)key) : null;").Line();
+        code.Summary("Returns an API's metadata.").Line("public static ApiInfo Get(ApiKey key) => ByKey[GetIndex(key)]!;").Line();
+        code.Summary("Returns the index of a known API in a dense array: Kafka's keys, followed by the private keys.");
+        code.Line("public static int GetIndex(ApiKey key) =>");
+        code.Line($"    (int)key < FirstPrivateKey ? (int)key : (int)key - FirstPrivateKey + {kafkaKeys};").Line();
+        code.Summary("Returns the API at an index below <see cref=\"KeyCount\"/>, or null if the key is unused.");
+        code.Line("public static ApiInfo? FindByIndex(int index) => ByKey[index];").Line();
         EmitSwitch(code, "MessageSchema RequestSchema(ApiKey key)", apis, api => $"{api.ApiName}Request.Schema");
         EmitSwitch(code, "MessageSchema ResponseSchema(ApiKey key)", apis, api => $"{api.ApiName}Response.Schema");
         EmitSwitch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis,
@@ -107,7 +120,7 @@ internal static class TableEmitter
 
     private static void EmitMessageTable(CodeWriter code, List<MessageSchema> messages)
     {
-        code.Summary("Looks up messages by class name, for tools and tests.").Open("public static class MessageTable");
+        code.Summary("Looks up Kafka's messages by class name, for tools and tests.").Open("public static class MessageTable");
         code.Summary("All names, in ordinal order.");
         code.Line("public static IReadOnlyList<string> Names { get; } =").Line("[");
         foreach (var message in messages)

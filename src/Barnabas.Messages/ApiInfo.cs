@@ -21,6 +21,9 @@ public sealed record ApiInfo(
     ApiKey Key, string Name, short Lowest, short Highest, short LatestStable, short FirstFlexible, ApiListeners Listeners,
     short FirstThrottled)
 {
+    /// <summary>Whether only Barnabas has the API. See <see cref="PrivateApis"/>.</summary>
+    public bool IsPrivate => (short)Key >= ApiTable.FirstPrivateKey;
+
     /// <summary>Returns whether the version exists, even if it is unstable.</summary>
     public bool Supports(short version) => version >= Lowest && version <= Highest;
 

@@ -28,7 +28,7 @@ public sealed class RequestFaults
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(times);
         lock (_lock)
         {
-            (_queues[(int)api] ??= new Queue<QueuedFault>()).Enqueue(new QueuedFault(fault) { Remaining = times });
+            (_queues[ApiTable.GetIndex(api)] ??= new Queue<QueuedFault>()).Enqueue(new QueuedFault(fault) { Remaining = times });
             _pending += times;
         }
     }
@@ -64,7 +64,7 @@ public sealed class RequestFaults
 
         lock (_lock)
         {
-            if (_queues[(int)api] is not { Count: > 0 } queue)
+            if (_queues[ApiTable.GetIndex(api)] is not { Count: > 0 } queue)
             {
                 return null;
             }

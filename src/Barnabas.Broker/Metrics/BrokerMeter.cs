@@ -32,9 +32,9 @@ public sealed class BrokerMeter : IDisposable
         _network = network;
         _loops = loops;
         _latencies = new RequestLatencies(network.Counters, Array.ConvertAll(Quantiles, quantile => quantile.Value));
-        for (short key = 0; key < ApiTable.KeyCount; key++)
+        for (var key = 0; key < ApiTable.KeyCount; key++)
         {
-            _apiTags[key] = new KeyValuePair<string, object?>("api", ApiTable.Find(key)?.Name ?? "unknown");
+            _apiTags[key] = new KeyValuePair<string, object?>("api", ApiTable.FindByIndex(key)?.Name ?? "unknown");
         }
 
         _meter = new Meter(Name, null, [new KeyValuePair<string, object?>("node.id", nodeId)]);

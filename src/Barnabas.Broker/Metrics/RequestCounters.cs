@@ -53,7 +53,7 @@ public sealed class RequestCounters
     /// <summary>Counts a request whose response has been sent or dropped. Only the owning loop may call it.</summary>
     internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs, bool isFollowerFetch = false)
     {
-        CountLatency((int)key, latencyUs);
+        CountLatency(ApiTable.GetIndex(key), latencyUs);
         if (key == ApiKey.Fetch)
         {
             CountLatency(isFollowerFetch ? FollowerFetchKey : ConsumerFetchKey, latencyUs);

@@ -34,12 +34,12 @@ public sealed class HandlerTable(ApiListeners listener)
     public HandlerTable Add(IRequestHandler handler, short lowest, short highest)
     {
         var api = ApiTable.Get(handler.Key);
-        Check.That((api.Listeners & listener) != 0 && _byKey[(int)handler.Key] is null);
+        Check.That((api.Listeners & listener) != 0 && _byKey[ApiTable.GetIndex(handler.Key)] is null);
 
         // An API without authorization rules must not be served.
         Check.That(ApiRules.Find(handler.Key) is not null);
         Check.That(lowest >= api.Lowest && lowest <= highest && highest <= api.Highest);
-        _byKey[(int)handler.Key] = new ServedApi(handler, lowest, highest);
+        _byKey[ApiTable.GetIndex(handler.Key)] = new ServedApi(handler, lowest, highest);
         return this;
     }
 
@@ -49,7 +49,7 @@ public sealed class HandlerTable(ApiListeners listener)
     /// <exception cref="MalformedException">This listener does not serve the API or its version.</exception>
     internal IRequestHandler Find(in RequestHeaderView header, out bool isVersionServed)
     {
-        var served = header.Api is null ? null : _byKey[header.Key];
+        var served = header.Api is null ? null : _byKey[ApiTable.GetIndex((ApiKey)header.Key)];
         if (served is null)
         {
             throw new MalformedException($"API key {header.Key} is not supported on this listener");
@@ -71,5 +71,5 @@ public sealed class HandlerTable(ApiListeners listener)
     }
 
     /// <summary>Returns the served API with this key, or null.</summary>
-    public ServedApi? Find(short apiKey) => (uint)apiKey < (uint)_byKey.Length ? _byKey[apiKey] : null;
+    public ServedApi? Find(short apiKey) => ApiTable.Find(apiKey) is { } api ? _byKey[ApiTable.GetIndex(api.Key)] : null;
 }

@@ -54,6 +54,7 @@ internal sealed class BrokerApiVersions
         ApiKey.ConsumerGroupHeartbeat => "Kafka 4.0 or later; with older brokers, set group.protocol=classic",
         ApiKey.ListConfigResources => "Kafka 4.1 or later",
         ApiKey.UnregisterController => "Kafka 4.4 or later",
+        ApiKey.DescribeStatistics => "a version of Barnabas that has the console",
         _ => "Kafka 2.8 or later",
     };
 }

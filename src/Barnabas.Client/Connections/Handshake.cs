@@ -33,7 +33,7 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     public BrokerApiVersions Run(bool probeSasl)
     {
         var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = ClientVersion };
-        var versions = Send<ApiVersionsResponse>(request, ApiVersionsVersion);
+        var versions = Send<ApiVersionsResponse>(PrivateApis.Request(request), ApiVersionsVersion);
         if (versions.ErrorCode != ErrorCode.None)
         {
             throw new MalformedException($"ApiVersions failed with {versions.ErrorCode.ProtocolName()}");

@@ -52,6 +52,15 @@ internal readonly struct Int64Element : IElement<long>
     public static void Write(ByteWriter w, long value, bool f) => w.WriteInt64(value);
 }
 
+internal readonly struct Float64Element : IElement<double>
+{
+    public static int MinBytes => 8;
+
+    public static double Read(ref ByteReader r, bool f) => r.ReadFloat64();
+
+    public static void Write(ByteWriter w, double value, bool f) => w.WriteFloat64(value);
+}
+
 internal readonly struct UuidElement : IElement<Uuid>
 {
     public static int MinBytes => 16;

@@ -37,7 +37,7 @@ public sealed class ApisPageTests
 
         var page = new StringBuilder(Introduction);
         var unsupported = new StringBuilder();
-        foreach (var api in ApiTable.All.ToArray())
+        foreach (var api in ApiTable.All.ToArray().Where(api => !api.IsPrivate))
         {
             var key = (short)api.Key;
             if (broker.ContainsKey(key) || controller.ContainsKey(key))

@@ -58,7 +58,7 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
             {
                 RequestCounters.ConsumerFetchKey => "FetchConsumer",
                 RequestCounters.FollowerFetchKey => "FetchFollower",
-                _ => ApiTable.Find((short)key)?.Name ?? "unknown",
+                _ => ApiTable.FindByIndex(key)?.Name ?? "unknown",
             };
             Write(text, name, key, quantilesUs);
         }

@@ -162,14 +162,14 @@ internal static class ApiRules
     }
 
     /// <summary>Returns the rule for an API, or null.</summary>
-    public static ApiRule? Find(ApiKey api) => (uint)api < (uint)All.Length ? All[(int)api] : null;
+    public static ApiRule? Find(ApiKey api) => ApiTable.Find((short)api) is null ? null : All[ApiTable.GetIndex(api)];
 
     private static ApiRule?[] IndexByApiKey(Dictionary<ApiKey, ApiRule> rules)
     {
         var all = new ApiRule?[ApiTable.KeyCount];
         foreach (var (api, rule) in rules)
         {
-            all[(int)api] = rule;
+            all[ApiTable.GetIndex(api)] = rule;
         }
 
         return all;

@@ -36,7 +36,7 @@ public sealed class ApiRulesTests
         var recorded = AuthorizationReplay.ReadLines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
         var missing = Enum.GetValues<ApiKey>()
             .Where(api => ApiRules.Find(api) is not null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
-            .Except(recorded).Except(exempt);
+            .Where(api => !ApiTable.Get(api).IsPrivate).Except(recorded).Except(exempt);
         Assert.Empty(missing);
     }
 

@@ -1,0 +1,43 @@
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Administering.Statistics;
+
+/// <summary>Combines the series that the brokers returned for one history. Immutable.</summary>
+internal sealed record HistoryResponses(TimeGrid Grid, IReadOnlyDictionary<int, DescribeStatisticsResponse> Responses, Coverage Coverage)
+{
+    public bool IsLimited => Responses.Values.Any(response => response.IsLimited);
+
+    /// <summary>Returns a series of one broker, or only gaps if the broker did not return it.</summary>
+    public double[] Get(int nodeId, int series) =>
+        Responses.GetValueOrDefault(nodeId)?.Series.ElementAtOrDefault(series)?.Values is { } values && values.Count == Grid.Count
+            ? [.. values] : CreateGaps();
+
+    /// <summary>Returns the sum of the known values of each point.</summary>
+    public double[] Sum(int series) => Combine(series, (a, b) => a + b);
+
+    /// <summary>Returns the maximum of the known values of each point.</summary>
+    public double[] Max(int series) => Combine(series, Math.Max);
+
+    /// <summary>Returns for each point whether a broker has no value in the first series.</summary>
+    public bool[] FindPartialPoints()
+    {
+        var nodes = Responses.Keys.Select(id => Get(id, 0)).ToArray();
+        return [.. Enumerable.Range(0, Grid.Count).Select(i => !Coverage.IsComplete || nodes.Any(values => double.IsNaN(values[i])))];
+    }
+
+    private double[] CreateGaps() => [.. Enumerable.Repeat(double.NaN, Grid.Count)];
+
+    private double[] Combine(int series, Func<double, double, double> combine)
+    {
+        var total = CreateGaps();
+        foreach (var values in Responses.Keys.Select(id => Get(id, series)))
+        {
+            for (var i = 0; i < total.Length; i++)
+            {
+                total[i] = double.IsNaN(total[i]) ? values[i] : double.IsNaN(values[i]) ? total[i] : combine(total[i], values[i]);
+            }
+        }
+
+        return total;
+    }
+}

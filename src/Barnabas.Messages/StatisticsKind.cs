@@ -1,0 +1,43 @@
+namespace Barnabas.Messages;
+
+/// <summary>The subject of a DescribeStatistics request.</summary>
+public enum StatisticsKind : sbyte
+{
+    NodeHistory,
+    TopicHistory,
+    GroupHistory,
+    Summary,
+    Connections,
+
+    /// <summary>The first unread records at committed offsets. Only brokers send this request.</summary>
+    UnreadRecords,
+}
+
+/// <summary>The series of a node's history, in their order in the response. Rates are per second.</summary>
+public enum NodeSeries
+{
+    RecordsIn,
+    BytesIn,
+    BytesOut,
+    ProduceP50Ms,
+    ProduceP99Ms,
+    FetchP50Ms,
+    FetchP99Ms,
+    DiskBytes,
+    Connections,
+}
+
+/// <summary>The series of a topic's history, in their order in the response. All are rates per second.</summary>
+public enum TopicSeries
+{
+    RecordsIn,
+    BytesIn,
+    BytesOut,
+}
+
+/// <summary>The series of a group's history, in their order in the response.</summary>
+public enum GroupSeries
+{
+    LagRecords,
+    LagSeconds,
+}
