@@ -14,6 +14,7 @@ using Barnabas.App.Commands.Security;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.App.Start;
+using Barnabas.App.Web;
 
 namespace Barnabas.App;
 
@@ -67,7 +68,8 @@ internal static class CommandLine
     {
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
         {
-            StartOptions.ForStart().Command, TopicCommands.CreateCommand(), ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
+            StartOptions.ForStart().Command, ConsoleCommand.CreateCommand(), TopicCommands.CreateCommand(),
+            ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
             GroupCommands.CreateCommand(), ScheduleCommands.CreateCommand(), CaptureCommands.CreateCommand(),
             ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),

@@ -156,7 +156,7 @@ internal static class AclsTool
         foreach (var resource in resources)
         {
             IEnumerable<AclOperation> operations = !isRole
-                ? arguments.GetValues("operation") is { Count: > 0 } named ? named.Select(AclText.ParseOperation) : [AclOperation.All]
+                ? arguments.GetValues("operation") is { Count: > 0 } named ? named.Select(AclSyntax.ParseOperation) : [AclOperation.All]
                 : GetRoleOperations(arguments, resource.Kind);
             foreach (var operation in operations.Distinct())
             {

@@ -22,8 +22,13 @@ internal static class LocalClusterStarter
     /// <exception cref="StartupException">The configuration does not allow a local cluster, or a node failed to start.</exception>
     public static StartedBroker Start(StartArguments arguments, BrokerConfig config, OperatorLog log)
     {
+        var console = ConsoleConfig.Read(config);
         var plan = LocalClusterPlan.Create(config, arguments.Nodes);
-        NodeProcess[] nodes = [.. plan.Nodes.Select(node => new NodeProcess(node, CreateStartInfo(arguments, plan, node), log))];
+        NodeProcess[] nodes =
+        [
+            .. plan.Nodes.Select(node => new NodeProcess(
+                node, CreateStartInfo(arguments, plan, node, GetConsoleAddress(console, node, log)), log)),
+        ];
 
         // The nodes must not outlive an abrupt exit of this process.
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Array.ForEach(nodes, node => node.Kill());
@@ -43,6 +48,7 @@ internal static class LocalClusterStarter
         {
             Nodes = nodes.Length,
             Http = [.. ready.Result.OfType<IPEndPoint>()],
+            Consoles = [.. nodes.Select(node => node.ConsoleUrl).OfType<string>().Distinct()],
         };
     }
 
@@ -62,18 +68,32 @@ internal static class LocalClusterStarter
         return new StartupException("all nodes have exited");
     }
 
-    private static StartArguments CreateNodeArguments(StartArguments arguments, LocalClusterNode node) => arguments with
+    // A node receives its address as a setting, so it would not know that a busy port is only the default.
+    private static string GetConsoleAddress(ConsoleConfig? console, LocalClusterNode node, OperatorLog log)
     {
-        Nodes = 1, Data = null, Listen = null, Quiet = false, Settings = [.. arguments.Settings ?? [], .. node.Settings],
-    };
+        var port = console?.EndPoint.Port is > 0 and var first ? first + node.Id - 1 : 0;
+        if (console is { IsDefault: true } && port > 0 && FreePorts.FindTaken(console.EndPoint.Address, port, 1) is not null)
+        {
+            log.ForNode(node.Id).Warn("console", ConsoleConfig.DescribeBusyDefault($"port {port} is in use"));
+            return ConsoleConfig.Off;
+        }
 
-    private static ProcessStartInfo CreateStartInfo(StartArguments arguments, LocalClusterPlan plan, LocalClusterNode node)
+        return console is null ? ConsoleConfig.Off : new HostAndPort($"{console.EndPoint.Address}", port).ToString();
+    }
+
+    private static ProcessStartInfo CreateStartInfo(StartArguments arguments, LocalClusterPlan plan, LocalClusterNode node, string console)
     {
+        var nodeArguments = arguments with
+        {
+            Nodes = 1, Data = null, Listen = null, Quiet = false,
+            Settings = [.. arguments.Settings ?? [], .. node.Settings, new(ConsoleConfig.ListenKey, console)],
+        };
+
         // A managed build may run as `dotnet barnabas.dll`.
         var program = Environment.ProcessPath!;
         string[] first = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Environment.GetCommandLineArgs()[0]] : [];
         var startInfo = new ProcessStartInfo(
-            program, [.. first, "start", StartArguments.MemberOption, .. CreateNodeArguments(arguments, node).ToCommandLine()])
+            program, [.. first, "start", StartArguments.MemberOption, .. nodeArguments.ToCommandLine()])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };

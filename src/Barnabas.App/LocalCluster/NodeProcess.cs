@@ -34,6 +34,9 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
     /// <summary>Completes with the node's metrics endpoint when the node is first ready.</summary>
     public Task<IPEndPoint?> Ready => _ready.Task;
 
+    /// <summary>The URL of the node's web console, or null. Read it after <see cref="Ready"/> has completed.</summary>
+    public string? ConsoleUrl { get; private set; }
+
     /// <summary>The standard error of a node that failed to start. Read it after <see cref="RunAsync"/> has completed.</summary>
     public string StartupError => _startupError.ToString().TrimEnd();
 
@@ -149,6 +152,7 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
             var metrics = line.TryGetProperty("metrics", out var address)
                 ? IPEndPoint.Parse(new Uri(address.GetString()!).Authority)
                 : null;
+            ConsoleUrl = line.TryGetProperty("console", out var url) ? url.GetString() : null;
             if (!_ready.TrySetResult(metrics))
             {
                 log.Info("nodes", $"node {node.Id} is ready again");

@@ -1,3 +1,4 @@
+using Barnabas.App.Web;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;
@@ -12,12 +13,31 @@ internal static class BrokerStarter
     public static StartedBroker Start(BrokerConfig config, OperatorLog log)
     {
         LocalClusterPlan.ValidateSingleNode(config);
-        var node = BrokerNode.StartAsync(new BrokerNodeOptions { Config = config, Log = log }).GetAwaiter().GetResult();
-        return new StartedBroker(node.ClientAddresses, () => node.DisposeAsync().AsTask(), node.Failed)
+        var bound = NodeConsole.Bind(config, log);
+        BrokerNode node;
+        try
+        {
+            node = BrokerNode.StartAsync(new BrokerNodeOptions { Config = config, Log = log }).GetAwaiter().GetResult();
+        }
+        catch
+        {
+            bound?.Dispose();
+            throw;
+        }
+
+        var console = bound?.Serve(node, log);
+        return new StartedBroker(node.ClientAddresses, StopAsync, node.Failed)
         {
             LeaveAsync = node.LeaveAsync,
             Controllers = config.HasBroker ? [] : node.ControllerAddresses,
             Http = node.HttpEndPoint is { } http ? [http] : [],
+            Consoles = console is null ? [] : [console.Address],
         };
+
+        async Task StopAsync()
+        {
+            await (console?.DisposeAsync() ?? default).ConfigureAwait(false);
+            await node.DisposeAsync().ConfigureAwait(false);
+        }
     }
 }

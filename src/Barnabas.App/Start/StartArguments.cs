@@ -48,6 +48,7 @@ internal sealed record StartArguments(
         IsStrict = IsStrict,
         User = User,
         Tls = Tls,
+        HasConsole = true,
     };
 
     /// <summary>

@@ -22,6 +22,9 @@ internal sealed record StartedBroker(IReadOnlyList<HostAndPort> Clients, Func<Ta
     /// <summary>The HTTP endpoints for health and metrics; empty if disabled.</summary>
     public IReadOnlyList<IPEndPoint> Http { get; init; } = [];
 
+    /// <summary>The URLs of the web consoles; empty if disabled.</summary>
+    public IReadOnlyList<string> Consoles { get; init; } = [];
+
     /// <summary>The number of nodes.</summary>
     public int Nodes { get; init; } = 1;
 }

@@ -29,6 +29,11 @@ internal static class StartupBanner
         banner.Append(broker.Nodes > 1 ? $"  nodes       1 to {broker.Nodes}\n" : $"  node        {config.NodeId}\n");
         banner.Append(broker.Clients.Count > 0 ? "  clients     " : "  controller  ")
             .AppendJoin(", ", broker.Clients.Count > 0 ? broker.Clients : broker.Controllers).Append('\n');
+        if (broker.Consoles.Count > 0)
+        {
+            banner.Append("  console     ").AppendJoin(", ", broker.Consoles).Append('\n');
+        }
+
         if (broker.Http.Count > 0)
         {
             banner.Append("  metrics     ").Append(FormatMetricsUrls(broker)).Append('\n');
@@ -76,6 +81,11 @@ internal static class StartupBanner
         if (broker.Controllers.Count > 0)
         {
             WriteAddresses(json, "controller", broker.Controllers);
+        }
+
+        if (broker.Consoles.Count > 0)
+        {
+            json.WriteString("console", string.Join(", ", broker.Consoles));
         }
 
         if (broker.Http.Count > 0)

@@ -51,6 +51,9 @@ internal sealed record ConsoleConfig(IPEndPoint EndPoint, ListenerConfig Listene
         return new ConsoleConfig(endPoint, listener, usesTls, isDefault);
     }
 
+    /// <summary>Returns the warning for a default address that cannot be bound.</summary>
+    public static string DescribeBusyDefault(string cause) => $"the web console is off: {cause}; choose another address with {ListenKey}";
+
     private static bool IsUsable(BrokerConfig config, ListenerConfig listener) =>
         !listener.IsController && ClientCertificates.GetMode(config, listener.Name, listener.Protocol) != ClientAuthMode.Required;
 }

@@ -153,6 +153,9 @@ public sealed class BrokerNode : IAsyncDisposable
         await DisposeAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Returns the current certificates of a listener, or null if it does not use TLS.</summary>
+    internal Security.Tls.ListenerTls? FindTls(ListenerConfig listener) => _core!.Tls?.Find(listener);
+
     private static TransportKind GetTransportKind(BrokerConfig config) => config.Text("barnabas.network.transport") switch
     {
         "epoll" when OperatingSystem.IsLinux() => TransportKind.Epoll,

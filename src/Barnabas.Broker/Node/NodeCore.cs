@@ -49,6 +49,9 @@ internal sealed class NodeCore
     /// <summary>When each trusted CA was last used by a peer; null if the node does not use TLS.</summary>
     public CaUsageTracker? Authorities => _network.Tls?.CaUsage;
 
+    /// <summary>The keys and certificates, or null without TLS.</summary>
+    public TlsManager? Tls => _network.Tls;
+
     /// <summary>Available once <see cref="Load"/> has returned.</summary>
     public MetadataStage Metadata => _metadata!;
 

@@ -24,21 +24,8 @@ public sealed class GroupAdmin
     {
         var deadline = _calls.Begin(cancel);
         var brokers = await _calls.GetBrokerIdsAsync(deadline).ConfigureAwait(false);
-        var lists = await AdminCalls.ForEachAsync(brokers, async broker =>
-        {
-            var reply = await _calls.SendAsync<ListGroupsResponse>(
-                new RequestTarget.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null),
-                deadline)
-                .ConfigureAwait(false);
-            return reply.Groups ?? [];
-        }).ConfigureAwait(false);
-        return [.. lists.SelectMany(list => list).DistinctBy(group => group.GroupId).OrderBy(group => group.GroupId, StringComparer.Ordinal)
-            .Select(group => new GroupSummary(
-                group.GroupId, group.GroupType is "" ? GroupKind.Classic : StateNames.Parse<GroupKind>(group.GroupType),
-                StateNames.Parse<GroupState>(group.GroupState))
-            {
-                ProtocolType = group.ProtocolType,
-            })];
+        var lists = await AdminCalls.ForEachAsync(brokers, broker => ListAsync(broker, deadline)).ConfigureAwait(false);
+        return [.. lists.SelectMany(list => list).DistinctBy(group => group.Id).OrderBy(group => group.Id, StringComparer.Ordinal)];
     }
 
     /// <summary>Describes a group, its members and their assignments.</summary>
@@ -196,6 +183,20 @@ public sealed class GroupAdmin
         }
 
         failures.ThrowIfAny();
+    }
+
+    /// <summary>Lists the groups that one broker coordinates.</summary>
+    internal async Task<IReadOnlyList<GroupSummary>> ListAsync(int broker, Deadline deadline)
+    {
+        var reply = await _calls.SendAsync<ListGroupsResponse>(
+            new RequestTarget.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null), deadline)
+            .ConfigureAwait(false);
+        return [.. (reply.Groups ?? []).Select(group => new GroupSummary(
+            group.GroupId, group.GroupType is "" ? GroupKind.Classic : StateNames.Parse<GroupKind>(group.GroupType),
+            StateNames.Parse<GroupState>(group.GroupState))
+        {
+            ProtocolType = group.ProtocolType,
+        })];
     }
 
     private static RequestTarget.Coordinator GetCoordinatorTarget(string group) => new(CoordinatorKind.Group, group);

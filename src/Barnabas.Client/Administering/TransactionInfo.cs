@@ -35,7 +35,11 @@ public enum TransactionState
 /// <param name="Id">The transactional ID.</param>
 /// <param name="ProducerId">The producer ID.</param>
 /// <param name="State">The state of the latest transaction.</param>
-public sealed record TransactionSummary(string Id, long ProducerId, TransactionState State);
+public sealed record TransactionSummary(string Id, long ProducerId, TransactionState State)
+{
+    /// <summary>Whether the transaction can block <c>read_committed</c> consumers.</summary>
+    internal bool IsOpen => State is TransactionState.Ongoing or TransactionState.PrepareCommit or TransactionState.PrepareAbort;
+}
 
 /// <summary>The latest transaction of a transactional ID.</summary>
 /// <param name="Id">The transactional ID.</param>

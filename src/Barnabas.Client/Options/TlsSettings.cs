@@ -39,6 +39,10 @@ internal static class TlsSettings
         };
     }
 
+    /// <summary>Returns the certificate, the key and the chain of a store that has a key.</summary>
+    public static SslStreamCertificateContext CreateContext(CertificateStore store) =>
+        SslStreamCertificateContext.Create(WithKey(store.Certificates[0], store.Key!), [.. store.Chain.Skip(1)], offline: true);
+
     private static CipherSuitesPolicy? CreateCipherPolicy(TlsCipherSuite[] suites) => suites.Length == 0 ? null
         : !OperatingSystem.IsWindows() ? new CipherSuitesPolicy(suites)
         : throw new ArgumentException(
@@ -64,8 +68,8 @@ internal static class TlsSettings
         }
 
         var store = Load(name, bytes, security.KeystorePassword ?? security.KeyPassword, security.KeyPassword, requireKey: true);
-        return store.Key is { } key
-            ? SslStreamCertificateContext.Create(WithKey(store.Certificates[0], key), [.. store.Chain.Skip(1)], offline: true)
+        return store.Key is not null
+            ? CreateContext(store)
             : throw new ArgumentException($"{name} has no private key, which a client certificate requires; also set ssl.key.location");
     }
 

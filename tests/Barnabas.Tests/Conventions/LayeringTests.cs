@@ -19,8 +19,8 @@ public sealed class LayeringTests
         ["Barnabas.Extensions.Hosting"] = ["Barnabas.Client"],
         ["Barnabas.Broker"] = ["Barnabas.Cluster", "Barnabas.Client"],
         ["Barnabas.Connect"] = ["Barnabas.Client"],
-        ["Barnabas.Console"] = ["Barnabas.Client"],
-        ["Barnabas.App"] = ["Barnabas.Broker", "Barnabas.Client", "Barnabas.Connect", "Barnabas.Console"],
+        ["Barnabas.WebConsole"] = ["Barnabas.Client"],
+        ["Barnabas.App"] = ["Barnabas.Broker", "Barnabas.Client", "Barnabas.Connect", "Barnabas.WebConsole"],
     };
 
     /// <summary>The packages that each product project may reference.</summary>
@@ -36,6 +36,7 @@ public sealed class LayeringTests
         ["Barnabas.Cluster"] = ["System.IO.Hashing"],
         ["Barnabas.Broker"] = ["Microsoft.IdentityModel.JsonWebTokens"],
         ["Barnabas.Connect"] = ["Npgsql"],
+        ["Barnabas.WebConsole"] = ["RazorSlices"],
         ["Barnabas.App"] = ["System.CommandLine"],
     };
 

@@ -21,6 +21,15 @@ internal static class ConfigCommands
     public static Command CreateCommand() =>
         new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
 
+    /// <summary>Returns the output of <c>config get</c>.</summary>
+    public static Table CreateTable(List<ConfigEntry> settings)
+    {
+        var table = new Table("setting", "value", "source");
+        settings.ForEach(setting => table.Add(
+            setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, FormatSource(setting.Source)));
+        return table;
+    }
+
     private static Command Get()
     {
         var (kind, name, keys) = (CreateKindArgument(), CreateNameArgument(), new Argument<string[]>("key")
@@ -38,10 +47,7 @@ internal static class ConfigCommands
             await CheckKeysAsync(admin, resource, settings, requestedKeys, cancellationToken).ConfigureAwait(false);
             var shown = settings.Where(setting => requestedKeys.Length > 0 ? requestedKeys.Contains(setting.Name)
                 : parsed.GetValue(all) || setting.Source is not ConfigSource.Default).ToList();
-            var table = new Table("setting", "value", "source");
-            shown.ForEach(setting => table.Add(
-                setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, FormatSource(setting.Source)));
-            AdminCommand.Print(table, parsed.GetValue(format));
+            AdminCommand.Print(CreateTable(shown), parsed.GetValue(format));
             if (requestedKeys.Length == 0 && settings.Count > shown.Count)
             {
                 Console.Error.WriteLine($"{settings.Count - shown.Count} other keys have their default values. Use --all to show them.");

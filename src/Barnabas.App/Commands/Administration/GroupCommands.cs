@@ -15,6 +15,30 @@ internal static class GroupCommands
     public static Command CreateCommand() =>
         new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
+    /// <summary>Returns the output of <c>group list</c>.</summary>
+    public static async Task<Table> ListAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        var table = new Table("group", "protocol", "state");
+        foreach (var group in await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
+        {
+            table.Add(group.Id, $"{group.Kind}", $"{group.State}");
+        }
+
+        return table;
+    }
+
+    /// <summary>Returns the output of <c>group lag</c>.</summary>
+    public static Table CreateLagTable(IEnumerable<GroupLag> lags)
+    {
+        var table = new Table("topic", "partition", "committed", "end", "lag", "client");
+        foreach (var lag in lags.OrderBy(lag => lag.Partition))
+        {
+            table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
+        }
+
+        return table;
+    }
+
     private static Argument<string> CreateGroupArgument() =>
         new Argument<string>("group") { Description = "The group ID" }.CompleteGroups();
 
@@ -23,12 +47,7 @@ internal static class GroupCommands
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create("list", "List the groups", [format], async (admin, parsed, cancellationToken) =>
         {
-            var table = new Table("group", "protocol", "state");
-            foreach (var group in await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
-            {
-                table.Add(group.Id, $"{group.Kind}", $"{group.State}");
-            }
-
+            var table = await ListAsync(admin, cancellationToken).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }
@@ -59,14 +78,9 @@ internal static class GroupCommands
         return AdminCommand.Create(
             "lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancellationToken) =>
         {
-            var table = new Table("topic", "partition", "committed", "end", "lag", "client");
             var lags = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancellationToken)
                 .ConfigureAwait(false);
-            foreach (var lag in lags.OrderBy(lag => lag.Partition))
-            {
-                table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
-            }
-
+            var table = CreateLagTable(lags);
             AdminCommand.Print(table, parsed.GetValue(format));
             if (parsed.GetValue(format) is null or "table")
             {

@@ -19,27 +19,33 @@ internal static class QuotaCommands
     public static Command CreateCommand() =>
         new("quota", "Manage quotas for users, client IDs and IP addresses") { List(), Set(), Remove() };
 
+    /// <summary>Returns the output of <c>quota list</c>, for the entities that have the requested parts.</summary>
+    public static async Task<Table> ListAsync(Admin admin, QuotaEntity requested, CancellationToken cancellationToken)
+    {
+        var table = new Table("user", "client", "ip", "quota", "value");
+        var all = await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var quota in all.Where(quota => (requested.User ?? quota.Entity.User) == quota.Entity.User
+            && (requested.ClientId ?? quota.Entity.ClientId) == quota.Entity.ClientId
+            && (requested.Ip ?? quota.Entity.Ip) == quota.Entity.Ip)
+            .OrderBy(quota => quota.Entity.User, StringComparer.Ordinal).ThenBy(quota => quota.Entity.ClientId, StringComparer.Ordinal)
+            .ThenBy(quota => quota.Entity.Ip, StringComparer.Ordinal))
+        {
+            foreach (var (key, value) in quota.Values.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            {
+                table.Add(FormatName(quota.Entity.User), FormatName(quota.Entity.ClientId), FormatName(quota.Entity.Ip), key, value);
+            }
+        }
+
+        return table;
+    }
+
     private static Command List()
     {
         var (entityOptions, format) = (new EntityOptions(), AdminCommand.CreateFormatOption());
         return AdminCommand.Create("list", "List the quotas, optionally filtered by entity", [.. entityOptions.Options, format],
             async (admin, parsed, cancellationToken) =>
         {
-            var requested = entityOptions.Read(parsed);
-            var table = new Table("user", "client", "ip", "quota", "value");
-            var all = await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false);
-            foreach (var quota in all.Where(quota => (requested.User ?? quota.Entity.User) == quota.Entity.User
-                && (requested.ClientId ?? quota.Entity.ClientId) == quota.Entity.ClientId
-                && (requested.Ip ?? quota.Entity.Ip) == quota.Entity.Ip)
-                .OrderBy(quota => quota.Entity.User, StringComparer.Ordinal).ThenBy(quota => quota.Entity.ClientId, StringComparer.Ordinal)
-                .ThenBy(quota => quota.Entity.Ip, StringComparer.Ordinal))
-            {
-                foreach (var (key, value) in quota.Values.OrderBy(pair => pair.Key, StringComparer.Ordinal))
-                {
-                    table.Add(FormatName(quota.Entity.User), FormatName(quota.Entity.ClientId), FormatName(quota.Entity.Ip), key, value);
-                }
-            }
-
+            var table = await ListAsync(admin, entityOptions.Read(parsed), cancellationToken).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }

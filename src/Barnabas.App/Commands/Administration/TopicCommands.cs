@@ -19,6 +19,49 @@ internal static class TopicCommands
         Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
     };
 
+    /// <summary>Returns the output of <c>topic list</c>.</summary>
+    public static async Task<Table> ListAsync(Admin admin, bool includesInternal, CancellationToken token)
+    {
+        var table = new Table("topic", "partitions", "replicas", "without leader", "not in sync");
+        foreach (var topic in await admin.Topics.ListAsync(token).ConfigureAwait(false))
+        {
+            if (!topic.IsInternal || includesInternal)
+            {
+                table.Add(
+                    topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.Replicas.Count),
+                    topic.Partitions.Count(partition => partition.Leader is null),
+                    topic.Partitions.Count(partition => partition.Isr.Count < partition.Replicas.Count));
+            }
+        }
+
+        return table;
+    }
+
+    /// <summary>Returns the partitions in the output of <c>topic describe</c>.</summary>
+    public static async Task<Table> DescribeAsync(Admin admin, List<TopicInfo> topics, CancellationToken token)
+    {
+        TopicPartition[] withLeader = [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(withLeader, token).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync(withLeader, token).ConfigureAwait(false);
+
+        // The topic column is omitted if there is only one topic.
+        var skipped = topics.Count > 1 ? 0 : 1;
+        var table = new Table(new[] { "topic", "partition", "leader", "replicas", "in sync", "start", "end" }[skipped..]);
+        foreach (var (topic, partition) in topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, partition)))
+        {
+            var topicPartition = new TopicPartition(topic, partition.Partition);
+            object?[] row =
+            [
+                topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
+                starts.TryGetValue(topicPartition, out var start) ? start : null,
+                ends.TryGetValue(topicPartition, out var end) ? end : null,
+            ];
+            table.Add(row[skipped..]);
+        }
+
+        return table;
+    }
+
     private static Argument<string[]> CreateTopicsArgument() =>
         new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
 
@@ -72,18 +115,7 @@ internal static class TopicCommands
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create("list", "List the topics", [all, format], async (admin, parsed, token) =>
         {
-            var table = new Table("topic", "partitions", "replicas", "without leader", "not in sync");
-            foreach (var topic in await admin.Topics.ListAsync(token).ConfigureAwait(false))
-            {
-                if (!topic.IsInternal || parsed.GetValue(all))
-                {
-                    table.Add(
-                        topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.Replicas.Count),
-                        topic.Partitions.Count(partition => partition.Leader is null),
-                        topic.Partitions.Count(partition => partition.Isr.Count < partition.Replicas.Count));
-                }
-            }
-
+            var table = await ListAsync(admin, parsed.GetValue(all), token).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }
@@ -95,25 +127,7 @@ internal static class TopicCommands
             "describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
         {
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            TopicPartition[] withLeader = [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
-            var starts = await admin.Topics.GetBeginningOffsetsAsync(withLeader, token).ConfigureAwait(false);
-            var ends = await admin.Topics.GetEndOffsetsAsync(withLeader, token).ConfigureAwait(false);
-
-            // The topic column is omitted if there is only one topic.
-            var skipped = topics.Count > 1 ? 0 : 1;
-            var table = new Table(new[] { "topic", "partition", "leader", "replicas", "in sync", "start", "end" }[skipped..]);
-            foreach (var (topic, partition) in topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, partition)))
-            {
-                var topicPartition = new TopicPartition(topic, partition.Partition);
-                object?[] row =
-                [
-                    topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
-                    starts.TryGetValue(topicPartition, out var start) ? start : null,
-                    ends.TryGetValue(topicPartition, out var end) ? end : null,
-                ];
-                table.Add(row[skipped..]);
-            }
-
+            var table = await DescribeAsync(admin, topics, token).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
             if (parsed.GetValue(format) is null or "table")
             {

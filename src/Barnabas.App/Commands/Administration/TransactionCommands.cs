@@ -14,23 +14,30 @@ internal static class TransactionCommands
 {
     public static Command CreateCommand() => new("txn", "Inspect and abort transactions") { List(), Describe(), Abort() };
 
+    /// <summary>Returns the output of <c>txn list</c>.</summary>
+    public static async Task<Table> ListAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        var found = await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false);
+        var open = await Task.WhenAll(found.Where(transaction => transaction.IsOpen)
+            .Select(transaction => admin.Transactions.DescribeAsync(transaction.Id, cancellationToken))).ConfigureAwait(false);
+        var table = new Table("transaction", "state", "producer", "open since", "partitions");
+        foreach (var transaction in found)
+        {
+            var info = open.FirstOrDefault(info => info.Id == transaction.Id);
+            table.Add(transaction.Id, $"{transaction.State}", transaction.ProducerId, RecordTime.Format(info?.Started),
+                info?.Partitions.Count);
+        }
+
+        return table;
+    }
+
     private static Command List()
     {
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "list", "List the transactional IDs and their open transactions", [format], async (admin, parsed, cancellationToken) =>
         {
-            var found = await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false);
-            var open = await Task.WhenAll(found.Where(transaction => IsOpen(transaction.State))
-                .Select(transaction => admin.Transactions.DescribeAsync(transaction.Id, cancellationToken))).ConfigureAwait(false);
-            var table = new Table("transaction", "state", "producer", "open since", "partitions");
-            foreach (var transaction in found)
-            {
-                var info = open.FirstOrDefault(info => info.Id == transaction.Id);
-                table.Add(transaction.Id, $"{transaction.State}", transaction.ProducerId, RecordTime.Format(info?.Started),
-                    info?.Partitions.Count);
-            }
-
+            var table = await ListAsync(admin, cancellationToken).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }
@@ -130,7 +137,4 @@ internal static class TransactionCommands
 
         return table;
     }
-
-    private static bool IsOpen(TransactionState state) =>
-        state is TransactionState.Ongoing or TransactionState.PrepareCommit or TransactionState.PrepareAbort;
 }

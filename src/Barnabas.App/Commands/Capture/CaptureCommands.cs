@@ -20,6 +20,24 @@ internal static class CaptureCommands
         CaptureStateCommands.CreateResetCommand(), CaptureStateCommands.CreateDeleteCommand(),
     };
 
+    /// <summary>Reads the state of captures.</summary>
+    public static async Task<List<(string Name, CaptureReport Report)>> DescribeAsync(
+        IEnumerable<string> names, Action<ClientOptions> configure, CancellationToken cancellationToken)
+    {
+        List<(string Name, CaptureReport Report)> captures = [];
+        foreach (var capture in names)
+        {
+            var control = new CaptureControl(capture, configure);
+            await using var _ = control.ConfigureAwait(false);
+            if (await control.DescribeAsync(cancellationToken).ConfigureAwait(false) is { } report)
+            {
+                captures.Add((capture, report));
+            }
+        }
+
+        return captures;
+    }
+
     private static Command CreateStatusCommand()
     {
         var name = new Argument<string?>("name")
@@ -30,20 +48,11 @@ internal static class CaptureCommands
         const string Description = "Show the state, position, lag, snapshot progress and last error of a capture";
         return AdminCommand.Create("status", Description, [name, format], async (admin, parsed, cancellationToken) =>
         {
-            List<(string Name, CaptureReport Report)> captures = [];
             var names = parsed.GetValue(name) is { } single
                 ? [await FindAsync(admin, single, cancellationToken).ConfigureAwait(false)]
                 : await ListAsync(admin, cancellationToken).ConfigureAwait(false);
-            foreach (var capture in names)
-            {
-                var control = CreateControl(capture, parsed);
-                await using var _ = control.ConfigureAwait(false);
-                if (await control.DescribeAsync(cancellationToken).ConfigureAwait(false) is { } report)
-                {
-                    captures.Add((capture, report));
-                }
-            }
-
+            var captures = await DescribeAsync(
+                names, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options), cancellationToken).ConfigureAwait(false);
             CaptureStatusPrinter.Print(captures, parsed.GetValue(format));
         });
     }
@@ -59,7 +68,7 @@ internal static class CaptureCommands
         return AdminCommand.Create("snapshot", Description, [name, tables], async (admin, parsed, cancellationToken) =>
         {
             var capture = await FindAsync(admin, parsed.GetValue(name)!, cancellationToken).ConfigureAwait(false);
-            var control = CreateControl(capture, parsed);
+            var control = new CaptureControl(capture, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options));
             await using var _ = control.ConfigureAwait(false);
             var report = await control.DescribeAsync(cancellationToken).ConfigureAwait(false);
             await control.RequestSnapshotAsync(parsed.GetValue(tables)!, cancellationToken).ConfigureAwait(false);
@@ -70,10 +79,8 @@ internal static class CaptureCommands
         }, ClientKinds.Producer);
     }
 
-    private static CaptureControl CreateControl(string name, ParseResult parsed) =>
-        new(name, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options));
-
-    private static async Task<IEnumerable<string>> ListAsync(Admin admin, CancellationToken cancellationToken) =>
+    /// <summary>Returns the names of the captures.</summary>
+    public static async Task<IEnumerable<string>> ListAsync(Admin admin, CancellationToken cancellationToken) =>
         (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false))
         .Where(topic => topic.Name.StartsWith(StateTopicPrefix, StringComparison.Ordinal))
         .Select(topic => topic.Name[StateTopicPrefix.Length..]).Order(StringComparer.Ordinal);

@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.WebConsole;
 
 namespace Barnabas.App.Commands.Capture;
 
@@ -22,9 +23,9 @@ internal static class CaptureStatusPrinter
         var table = new Table("name", "state", "position", "lag", "snapshot", "stand-by");
         foreach (var (name, report) in captures)
         {
-            var lag = GetLagMs(report) is { } lagMs ? string.Create(CultureInfo.InvariantCulture, $"{lagMs / 1000.0:0.0} s") : null;
-            var snapshot = report.Status.Position is null ? null : SnapshotText.Describe(report.Status.Snapshot);
-            table.Add(name, GetState(report), report.Status.Position, lag, snapshot, $"{CountStandbys(report)}");
+            var summary = Summarize(name, report);
+            var lag = summary.LagMs is { } lagMs ? string.Create(CultureInfo.InvariantCulture, $"{lagMs / 1000.0:0.0} s") : null;
+            table.Add(name, summary.State, summary.Position, lag, summary.Snapshot, $"{summary.Standbys}");
         }
 
         AdminCommand.Print(table, format);
@@ -36,6 +37,12 @@ internal static class CaptureStatusPrinter
             }
         }
     }
+
+    /// <summary>Returns what the table and the web console show of a capture.</summary>
+    public static CaptureSummary Summarize(string name, CaptureReport report) => new(
+        name, GetState(report), report.Status.Position, GetLagMs(report),
+        report.Status.Position is null ? null : SnapshotText.Describe(report.Status.Snapshot), CountStandbys(report), report.Tables.Count,
+        [.. GetNotes(report)]);
 
     /// <summary>Returns the name of a phase in the status, in <c>/health</c> and in the metrics.</summary>
     public static string GetName(CapturePhase phase) => phase.ToString().ToLowerInvariant();
@@ -74,7 +81,8 @@ internal static class CaptureStatusPrinter
         }
     }
 
-    private static Table CreateDetails(List<(string Name, CaptureReport Report)> captures)
+    /// <summary>Returns the output in the JSON formats.</summary>
+    public static Table CreateDetails(List<(string Name, CaptureReport Report)> captures)
     {
         var table = new Table(
             "name", "state", "position", "lag ms", "standbys", "instance", "server", "sequence", "tables", "snapshot tables pending",

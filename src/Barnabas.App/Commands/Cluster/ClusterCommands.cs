@@ -16,13 +16,39 @@ internal static class ClusterCommands
         CanStopCommand.CreateCommand(), RecoverQuorumCommand.CreateCommand(),
     };
 
+    /// <summary>Returns the nodes in the output of <c>cluster info</c>.</summary>
+    public static Table CreateTable(ClusterOverview overview, bool isTable)
+    {
+        var (cluster, quorum, nodes) = overview;
+
+        // JSON has no heading, so each row names the cluster and says whether the node is the active controller.
+        var skipped = isTable ? 2 : 0;
+        var table = new Table(new[]
+        {
+            "cluster", "active controller", "node", "roles", "state", "address", "rack", "replicas", "leaders", "bytes", "free bytes",
+        }[skipped..]);
+        foreach (var node in nodes)
+        {
+            object?[] row =
+            [
+                cluster.Cluster.Id, node.Id == quorum?.Leader, node.Id, node.Roles, node.State, node.Address, node.Rack,
+                node.Load?.Replicas, node.Load?.Leaders, node.Load is { } load ? new ByteCount(load.Bytes) : null,
+                node.FreeBytes is { } free ? new ByteCount(free) : null,
+            ];
+            table.Add(row[skipped..]);
+        }
+
+        return table;
+    }
+
     private static Command Info()
     {
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "info", "Show the nodes, their load and the state of the partitions", [format], async (admin, parsed, token) =>
         {
-            var (cluster, quorum, nodes) = await ClusterOverview.ReadAsync(admin, token).ConfigureAwait(false);
+            var overview = await ClusterOverview.ReadAsync(admin, token).ConfigureAwait(false);
+            var (cluster, quorum, _) = overview;
             var (output, isTable) = (parsed.InvocationConfiguration.Output, parsed.GetValue(format) is null or "table");
             if (isTable)
             {
@@ -36,23 +62,7 @@ internal static class ClusterCommands
                 output.WriteLine();
             }
 
-            // JSON has no heading, so each row names the cluster and says whether the node is the active controller.
-            var skipped = isTable ? 2 : 0;
-            var table = new Table(new[]
-            {
-                "cluster", "active controller", "node", "roles", "state", "address", "rack", "replicas", "leaders", "bytes", "free bytes",
-            }[skipped..]);
-            foreach (var node in nodes)
-            {
-                object?[] row =
-                [
-                    cluster.Cluster.Id, node.Id == quorum?.Leader, node.Id, node.Roles, node.State, node.Address, node.Rack,
-                    node.Load?.Replicas, node.Load?.Leaders, node.Load is { } load ? new ByteCount(load.Bytes) : null,
-                    node.FreeBytes is { } free ? new ByteCount(free) : null,
-                ];
-                table.Add(row[skipped..]);
-            }
-
+            var table = CreateTable(overview, isTable);
             table.Print(parsed.GetValue(format), output);
         });
     }

@@ -25,23 +25,30 @@ internal static class QuorumCommands
                 output.WriteLine();
             }
 
-            var table = new Table("node", "role", "available", "log end", "lag", "last fetch ms", "directory id", "endpoints");
-            foreach (var node in quorum.Voters.OrderBy(node => node.Id).Concat(quorum.Observers.OrderBy(node => node.Id)))
-            {
-                var (isVoter, isKnown) = (quorum.Voters.Contains(node), node.LogEnd >= 0);
-                table.Add(
-                    node.Id, quorum.IsLeader(node) ? "leader" : isVoter ? "voter" : "observer", quorum.IsAvailable(node),
-                    isKnown ? node.LogEnd : null, isKnown ? quorum.GetLag(node) : null, (long?)quorum.GetFetchAge(node)?.TotalMilliseconds,
-                    node.DirectoryId == default ? null : $"{node.DirectoryId}",
-                    isVoter && quorum.Endpoints[node.Id].Any() ? string.Join(',', quorum.Endpoints[node.Id].Select(each => each.Url))
-                        : null);
-            }
-
+            var table = CreateTable(quorum);
             table.Print(parsed.GetValue(format), output);
         });
         command.Add(Add());
         command.Add(Remove());
         return command;
+    }
+
+    /// <summary>Returns the nodes in the output of <c>cluster quorum</c>.</summary>
+    public static Table CreateTable(QuorumInfo quorum)
+    {
+        var table = new Table("node", "role", "available", "log end", "lag", "last fetch ms", "directory id", "endpoints");
+        foreach (var node in quorum.Voters.OrderBy(node => node.Id).Concat(quorum.Observers.OrderBy(node => node.Id)))
+        {
+            var (isVoter, isKnown) = (quorum.Voters.Contains(node), node.LogEnd >= 0);
+            table.Add(
+                node.Id, quorum.IsLeader(node) ? "leader" : isVoter ? "voter" : "observer", quorum.IsAvailable(node),
+                isKnown ? node.LogEnd : null, isKnown ? quorum.GetLag(node) : null, (long?)quorum.GetFetchAge(node)?.TotalMilliseconds,
+                node.DirectoryId == default ? null : $"{node.DirectoryId}",
+                isVoter && quorum.Endpoints[node.Id].Any() ? string.Join(',', quorum.Endpoints[node.Id].Select(each => each.Url))
+                    : null);
+        }
+
+        return table;
     }
 
     /// <summary>Parses <c>NAME://HOST:PORT</c>.</summary>

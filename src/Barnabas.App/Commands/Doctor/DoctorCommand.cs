@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
@@ -22,29 +21,36 @@ internal static class DoctorCommand
         {
             var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
-            var (table, findings) = (parsed.GetValue(format) is null ? null : new Table("about", "finding", "severity"), 0);
-            await foreach (var (about, message, isProblem) in new ClusterDiagnosis(admin).RunAsync(cancellationToken)
-                .ConfigureAwait(false))
+            var findings = new List<Finding>();
+            await foreach (var finding in new ClusterDiagnosis(admin).RunAsync(cancellationToken).ConfigureAwait(false))
             {
-                findings += isProblem ? 1 : 0;
-                table?.Add(about, message, isProblem ? "problem" : "note");
-                if (table is null)
+                findings.Add(finding);
+                if (parsed.GetValue(format) is null)
                 {
-                    Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes(isProblem ? message : $"note: {message}")));
+                    Console.Out.WriteLine(Terminal.Escape(finding.IsProblem ? finding.Message : $"note: {finding.Message}"));
                 }
             }
 
-            if (table is not null)
+            var hasProblem = findings.Exists(finding => finding.IsProblem);
+            if (parsed.GetValue(format) is not null)
             {
-                AdminCommand.Print(table, parsed.GetValue(format));
+                AdminCommand.Print(CreateTable(findings), parsed.GetValue(format));
             }
-            else if (findings == 0)
+            else if (!hasProblem)
             {
                 Console.Out.WriteLine("no problems found");
             }
 
-            return findings > 0 ? 1 : 0;
+            return hasProblem ? 1 : 0;
         });
         return command;
+    }
+
+    /// <summary>Returns the output in the JSON formats.</summary>
+    public static Table CreateTable(List<Finding> findings)
+    {
+        var table = new Table("about", "finding", "severity");
+        findings.ForEach(finding => table.Add(finding.About, finding.Message, finding.IsProblem ? "problem" : "note"));
+        return table;
     }
 }

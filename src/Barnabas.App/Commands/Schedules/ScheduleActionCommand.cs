@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Completion;
@@ -7,6 +6,7 @@ using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Scheduling;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Schedules;
@@ -72,7 +72,6 @@ internal static class ScheduleActionCommand
         return (plan, matches, waiting);
     }
 
-    // An action reaches only its own partition. The plan cannot select the partitions, because it omits records of open transactions.
     private static async Task WriteAsync(
         ParseResult parsed, TopicInfo topic, string action, string name, CancellationToken cancellationToken)
     {
@@ -84,13 +83,9 @@ internal static class ScheduleActionCommand
         options.TransactionalId = null;
         var producer = new Producer<byte[]?, byte[]?>(options);
         await using var _ = producer.ConfigureAwait(false);
-        KeyValuePair<string, byte[]?>[] headers =
-            [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action)), new(ScheduleHeaders.Id, Encoding.UTF8.GetBytes(name))];
         try
         {
-            await Task.WhenAll(topic.Partitions.Select(partition => producer.SendAsync(
-                new ProduceRecord<byte[]?, byte[]?>(topic.Name, null, null) { Partition = partition.Partition, Headers = headers },
-                cancellationToken).AsTask())).ConfigureAwait(false);
+            await ScheduleActions.WriteToAllPartitionsAsync(producer, topic, action, name, cancellationToken).ConfigureAwait(false);
         }
         catch (BarnabasException exception) when (exception.IsRetriable)
         {

@@ -98,9 +98,10 @@ internal static class ScheduleCommands
         {
             if (parsed.GetValue(topic) is not { } schedule)
             {
-                await (Array.Find<Option>([name, state, count], parsed.Has) is { } option
+                var table = Array.Find<Option>([name, state, count], parsed.Has) is { } option
                     ? throw new ArgumentException($"{option.Name} selects records, so it needs a schedule topic")
-                    : ListTopicsAsync(admin, parsed.GetValue(format), token)).ConfigureAwait(false);
+                    : await ListTopicsAsync(admin, token).ConfigureAwait(false);
+                AdminCommand.Print(table, parsed.GetValue(format));
                 return;
             }
 
@@ -116,7 +117,8 @@ internal static class ScheduleCommands
         });
     }
 
-    private static async Task ListTopicsAsync(Admin admin, string? format, CancellationToken cancellationToken)
+    /// <summary>Returns the output of <c>schedule list</c> without a topic.</summary>
+    public static async Task<Table> ListTopicsAsync(Admin admin, CancellationToken cancellationToken)
     {
         var table = new Table("topic", "target", "delay ms", "check topic");
         foreach (var topic in await admin.Schedules.ListAsync(cancellationToken).ConfigureAwait(false))
@@ -124,6 +126,6 @@ internal static class ScheduleCommands
             table.Add(topic.Name, topic.Target, (long?)topic.Delay?.TotalMilliseconds, topic.CheckTopic);
         }
 
-        AdminCommand.Print(table, format);
+        return table;
     }
 }

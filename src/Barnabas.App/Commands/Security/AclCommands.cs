@@ -15,6 +15,33 @@ internal static class AclCommands
 
     public static Command CreateCommand() => new("acl", "Manage access control lists (ACLs)") { List(), Add(), Remove(), Explain() };
 
+    /// <summary>Returns the output of <c>acl explain</c>.</summary>
+    public static async Task<string> ExplainAsync(
+        Admin admin, string principal, string operation, string resource, string host, CancellationToken cancellationToken)
+    {
+        var (kind, name, isPrefix) = AclSyntax.ParseResource(resource);
+        if (isPrefix || name == Wildcard)
+        {
+            throw new ArgumentException($"{resource}: explain needs a specific resource, not a pattern");
+        }
+
+        var address = AddressText.ParseOrNull(host)
+            ?? throw new ArgumentException($"--host {host}: expected an IP address");
+        var principalParts = AclSyntax.ParsePrincipal(principal).Split(':', 2);
+        var caller = new Caller(new Principal(principalParts[0], principalParts[1]), address);
+
+        // Super users and allow.everyone.if.no.acl.found are configured per broker. This assumes that all brokers have the same values.
+        var settings = await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false);
+        var rules = AclAuthorizer.Create(
+            ReadAuthorizerSettings(settings),
+            (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Select(AclText.ToAuthorizerAcl),
+            hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false));
+        var reason =
+            rules.Explain(caller, (AclOperationCode)AclSyntax.ParseOperation(operation), (ResourceKind)kind, name);
+        var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
+        return $"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}";
+    }
+
     private static Command List()
     {
         var format = AdminCommand.CreateFormatOption();
@@ -67,34 +94,16 @@ internal static class AclCommands
         return AdminCommand.Create("explain", "Show whether a principal is authorized for an operation, and which ACL decides",
             [principal, operation, resource, host], async (admin, parsed, cancellationToken) =>
         {
-            var (kind, name, isPrefix) = AclText.ParseResource(parsed.GetValue(resource)!);
-            if (isPrefix || name == Wildcard)
-            {
-                throw new ArgumentException($"{parsed.GetValue(resource)}: explain needs a specific resource, not a pattern");
-            }
-
-            var address = AddressText.ParseOrNull(parsed.GetValue(host)!)
-                ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an IP address");
-            var principalParts = AclText.ParsePrincipal(parsed.GetValue(principal)!).Split(':', 2);
-            var caller = new Caller(new Principal(principalParts[0], principalParts[1]), address);
-
-            // Super users and allow.everyone.if.no.acl.found are configured per broker. This assumes that all brokers have the same values.
-            var settings = await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false);
-            var rules = AclAuthorizer.Create(
-                ReadAuthorizerSettings(settings),
-                (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Select(AclText.ToAuthorizerAcl),
-                hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false));
-            var reason =
-                rules.Explain(caller, (AclOperationCode)AclText.ParseOperation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
-            var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
-            Console.Out.WriteLine($"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}");
+            Console.Out.WriteLine(await ExplainAsync(
+                admin, parsed.GetValue(principal)!, parsed.GetValue(operation)!, parsed.GetValue(resource)!, parsed.GetValue(host)!,
+                cancellationToken).ConfigureAwait(false));
         });
     }
 
     private static Argument<string> Principal() =>
         new("principal") { Description = "A user name, a principal such as User:alice, or User:* for all users" };
 
-    private static Argument<string> Resource() => new("resource") { Description = $"{AclText.Resources}. A trailing * matches a prefix" };
+    private static Argument<string> Resource() => new("resource") { Description = $"{AclSyntax.Resources}. A trailing * matches a prefix" };
 
     private static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) => new(
         broker.GetValueOrDefault("super.users", "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
@@ -108,12 +117,13 @@ internal static class AclCommands
         (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(
             feature => feature is { Name: "metadata.version", Level: >= 32 });
 
-    private static Table CreateTable(IReadOnlyList<Acl> acls)
+    /// <summary>Returns the output of <c>acl list</c>.</summary>
+    public static Table CreateTable(IReadOnlyList<Acl> acls)
     {
         var table = new Table("principal", "rule", "operation", "resource", "host");
         foreach (var acl in acls)
         {
-            table.Add(acl.Principal, acl.IsDenial ? "deny" : "allow", $"{acl.Operation}", AclText.FormatResource(acl), acl.Host);
+            table.Add(acl.Principal, acl.IsDenial ? "deny" : "allow", $"{acl.Operation}", AclSyntax.FormatResource(acl), acl.Host);
         }
 
         return table;
@@ -147,9 +157,9 @@ internal static class AclCommands
 
         public IReadOnlyList<Acl> Read(ParseResult parsed)
         {
-            var (kind, name, isPrefix) = AclText.ParseResource(parsed.GetValue(_resource)!);
-            return [.. parsed.GetValue(_operations)!.Split(',').Select(AclText.ParseOperation).Select(operation =>
-                new Acl(kind, name, AclText.ParsePrincipal(parsed.GetValue(_principal)!), operation)
+            var (kind, name, isPrefix) = AclSyntax.ParseResource(parsed.GetValue(_resource)!);
+            return [.. parsed.GetValue(_operations)!.Split(',').Select(AclSyntax.ParseOperation).Select(operation =>
+                new Acl(kind, name, AclSyntax.ParsePrincipal(parsed.GetValue(_principal)!), operation)
                 {
                     IsPrefix = isPrefix, Host = AclText.NormalizeHost(parsed.GetValue(_host)!), IsDenial = parsed.GetValue(_deny),
                 })];

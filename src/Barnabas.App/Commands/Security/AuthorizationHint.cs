@@ -97,8 +97,8 @@ internal static class AuthorizationHint
         _ => "",
     };
 
-    // This is a best guess: the broker may map a certificate or a token to another name.
-    private static string GetPrincipal(ClientSecurity security) => security switch
+    /// <summary>Returns the likely principal of a client. The broker may map a certificate or a token to another name.</summary>
+    public static string GetPrincipal(ClientSecurity security) => security switch
     {
         { Sasl: SaslMechanism.OAuthBearer } or { IsDelegationToken: true } => "User:TOKEN-OWNER",
         { Sasl: not SaslMechanism.None } => $"User:{security.Username}",

@@ -50,18 +50,25 @@ internal static class UserCommands
         }
     }
 
+    /// <summary>Returns the output of <c>user list</c>.</summary>
+    public static async Task<Table> ListAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        var table = new Table("user", "logs in by");
+        foreach (var user in await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false))
+        {
+            table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(GetMechanismName)));
+        }
+
+        return table;
+    }
+
     private static Command List()
     {
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancellationToken) =>
         {
-            var table = new Table("user", "logs in by");
-            foreach (var user in await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false))
-            {
-                table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(GetMechanismName)));
-            }
-
+            var table = await ListAsync(admin, cancellationToken).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }

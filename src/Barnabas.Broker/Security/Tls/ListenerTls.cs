@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Security;
+using Barnabas.Protocol.Certificates;
 
 namespace Barnabas.Broker.Security.Tls;
 
@@ -10,6 +11,9 @@ internal sealed class ListenerTls(TlsSource source, PrincipalMapping? rules, CaU
 {
     /// <summary>The context for new connections.</summary>
     public TlsContext Context => source.Context;
+
+    /// <inheritdoc cref="TlsSource.Stores"/>
+    public (CertificateStore? Keystore, CertificateStore? Truststore) Stores => source.Stores;
 
     /// <summary>Tracks the CAs of client certificates.</summary>
     public CaUsageTracker CaUsage => caUsage;

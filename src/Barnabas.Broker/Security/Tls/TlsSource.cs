@@ -21,7 +21,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
     private readonly bool _isServer = host is not null;
     private TlsContext? _context;
-    private CertificateStore? _keystore;
+    private CertificateStore? _keystore, _truststore;
     private StoreSettings? _keystoreSettings; // The source of _keystore.
     private TlsSettings? _settings; // The last settings that were tried, even if they were rejected.
     private byte[] _contentHash = [];
@@ -30,6 +30,10 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
     /// <summary>The context for new connections.</summary>
     public TlsContext Context => Volatile.Read(ref _context)!;
+
+    /// <summary>The stores of <see cref="Context"/>. Any thread may read them.</summary>
+    public (CertificateStore? Keystore, CertificateStore? Truststore) Stores =>
+        (Volatile.Read(ref _keystore), Volatile.Read(ref _truststore));
 
     /// <summary>The certificate that this node presents, or null. Only the thread that checks the files may read it.</summary>
     public byte[]? LocalCertificate => _keystore?.Certificates[0].RawData;
@@ -106,7 +110,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
         // Invalid contents are remembered too, so that each state causes only one warning.
         (_settings, _contentHash) = (settings, contentHash);
-        var (context, loadedKeystore) = CreateContext(settings, keystore, trusted);
+        (var context, var loadedKeystore, _truststore) = CreateContext(settings, keystore, trusted);
         Volatile.Write(ref _context, context);
         _expiresAt = loadedKeystore is null ? DateTimeOffset.MaxValue : new DateTimeOffset(loadedKeystore.Certificates[0].NotAfter);
         (_keystore, _keystoreSettings, _warnedAt, _problem) = (loadedKeystore, settings.Keystore, default, null);
@@ -119,7 +123,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     }
 
     /// <summary>Validates both stores, and creates a context from them.</summary>
-    private (TlsContext Context, CertificateStore? Keystore) CreateContext(TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
+    private (TlsContext Context, CertificateStore? Keystore, CertificateStore? Truststore) CreateContext(
+        TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
     {
         var (keystore, trusted) =
             (Read(settings.Keystore, keystoreBytes, requiresKey: true), Read(settings.Truststore, trustedBytes, requiresKey: false));
@@ -127,7 +132,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         CheckNames(settings, keystore);
         return (_isServer
             ? TlsContext.ForServer(settings, keystore!, trusted)
-            : TlsContext.ForClient(settings, keystore, trusted), keystore);
+            : TlsContext.ForClient(settings, keystore, trusted), keystore, trusted);
     }
 
     private void Check(TlsSettings settings, CertificateStore? keystore)

@@ -17,7 +17,10 @@ internal sealed class ClusterDiagnosis(Admin admin)
     /// <summary>The disk usage above which a log directory is reported.</summary>
     private const int FullPercent = 95;
 
-    private const string LimitsFile = "/proc/self/limits";
+    private const string LimitsFile = "/proc/self/limits", MinIsrKey = "min.insync.replicas";
+
+    /// <summary>False to omit the checks of schedules and groups, whose cost grows with their number and size.</summary>
+    public bool ChecksWorkloads { get; init; } = true;
 
     /// <summary>Runs every check, and returns the findings as they appear.</summary>
     public async IAsyncEnumerable<Finding> RunAsync([EnumeratorCancellation] CancellationToken cancellationToken)
@@ -45,10 +48,11 @@ internal sealed class ClusterDiagnosis(Admin admin)
         [
             () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken),
             () => CheckVersionsAsync(cluster, cancellationToken),
-            () => CheckTopicsAsync(cluster, cancellationToken), new ScheduleDiagnosis(admin, cancellationToken).RunAsync,
-            () => CheckGroupsAsync(cancellationToken),
+            () => CheckTopicsAsync(cluster, cancellationToken),
         ];
-        foreach (var check in checks)
+        Func<Task<List<Finding>>>[] workloadChecks =
+            [new ScheduleDiagnosis(admin, cancellationToken).RunAsync, () => CheckGroupsAsync(cancellationToken)];
+        foreach (var check in checks.Concat(ChecksWorkloads ? workloadChecks : []))
         {
             foreach (var finding in await check().ConfigureAwait(false))
             {
@@ -143,7 +147,11 @@ internal sealed class ClusterDiagnosis(Admin admin)
     private async Task<List<Finding>> CheckTopicsAsync(ClusterInfo cluster, CancellationToken cancellationToken)
     {
         var findings = new List<Finding>();
-        foreach (var topic in await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false))
+        var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
+        var minIsr = await admin.Configs.GetTopicValuesAsync(
+            topics.Where(topic => topic.Partitions.Any(each => each.Isr.Count < each.Replicas.Count)).Select(topic => topic.Name),
+            [MinIsrKey], cancellationToken).ConfigureAwait(false);
+        foreach (var topic in topics)
         {
             findings.AddRange(topic.Partitions.Where(partition => partition.Leader is null).Select(partition => new Finding(
                 "topics", $"{topic.Name}-{partition.Partition} has no leader, so it is offline: {SuggestFix(cluster, topic, partition)}")));
@@ -156,7 +164,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
             var outOfSync = withLeader.SelectMany(partition => partition.Replicas.Except(partition.Isr)).Distinct().Order().ToList();
             if (outOfSync.Count > 0)
             {
-                var needed = await GetMinIsrAsync(topic.Name, cancellationToken).ConfigureAwait(false);
+                var needed = int.Parse(minIsr.GetValueOrDefault((topic.Name, MinIsrKey), "1"), CultureInfo.InvariantCulture);
                 var isBelowMinIsr = withLeader.Exists(partition => partition.Isr.Count < Math.Min(needed, partition.Replicas.Count));
                 findings.Add(
                     new("topics", $"{topic.Name} is under-replicated: "
@@ -229,13 +237,6 @@ internal sealed class ClusterDiagnosis(Admin admin)
         {
             return null;
         }
-    }
-
-    private async Task<int> GetMinIsrAsync(string topic, CancellationToken cancellationToken)
-    {
-        var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
-        return int.TryParse(settings.FirstOrDefault(setting => setting.Name == "min.insync.replicas")?.Value, CultureInfo.InvariantCulture,
-            out var count) ? count : 1;
     }
 
     private async Task<List<Finding>> CheckGroupsAsync(CancellationToken cancellationToken)

@@ -48,7 +48,12 @@ internal sealed record ClusterOverview(ClusterSnapshot Cluster, QuorumInfo? Quor
             .ConfigureAwait(false);
         var quorum = await IfRespondingAsync(admin.Quorum.DescribeAsync).ConfigureAwait(false);
         var running = quorum is null ? null : await IfRespondingAsync(admin.Replicas.ListReassignmentsAsync).ConfigureAwait(false);
-        var cluster = new ClusterSnapshot(brokers, topics, [.. dirs.SelectMany(each => each ?? [])], running ?? []);
+        return Create(new ClusterSnapshot(brokers, topics, [.. dirs.SelectMany(each => each ?? [])], running ?? []), quorum);
+    }
+
+    /// <summary>Describes the nodes of a snapshot and a quorum.</summary>
+    public static ClusterOverview Create(ClusterSnapshot cluster, QuorumInfo? quorum)
+    {
         var loads = cluster.GetLoads([]).ToDictionary(load => load.Broker);
         return new ClusterOverview(cluster, quorum, [.. loads.Keys.Union(quorum?.Voters.Select(voter => voter.Id) ?? []).Order()
             .Select(id => DescribeNode(id, cluster, quorum, loads.GetValueOrDefault(id)))]);

@@ -44,11 +44,11 @@ public sealed class AclTextTests
     {
         if (operation is null)
         {
-            Assert.Contains("unknown operation", Assert.Throws<ArgumentException>(() => AclText.ParseOperation(text)).Message);
+            Assert.Contains("unknown operation", Assert.Throws<ArgumentException>(() => AclSyntax.ParseOperation(text)).Message);
         }
         else
         {
-            Assert.Equal(operation, AclText.ParseOperation(text));
+            Assert.Equal(operation, AclSyntax.ParseOperation(text));
         }
     }
 }

@@ -1,0 +1,120 @@
+using System.CommandLine;
+using System.Net.Security;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands;
+using Barnabas.App.Output;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Platform.Sockets;
+using Barnabas.Client;
+using Barnabas.Client.Options;
+using Barnabas.Protocol.Certificates;
+using Barnabas.WebConsole;
+
+namespace Barnabas.App.Web;
+
+/// <summary><c>barnabas console</c>: serves the web console for a cluster of Barnabas or Apache Kafka. Immutable.</summary>
+internal sealed class ConsoleCommand
+{
+    private readonly Option<string?> _listen = new("--listen")
+    {
+        Description = $"The address of the console. Default: {ConsoleConfig.DefaultListen}", HelpName = "[HOST:]PORT",
+    };
+
+    private readonly Option<string?> _url = new("--url")
+    {
+        Description = "The public URL behind a proxy, which sets the allowed host, the origin and the path prefix", HelpName = "URL",
+    };
+
+    private readonly Option<string?> _tls = new("--tls")
+    {
+        Description = "Use HTTPS, with the key and the certificate from this PEM file", HelpName = "FILE",
+    };
+
+    private readonly Option<bool> _readOnly = new("--read-only") { Description = "Reject every change" };
+
+    private readonly Option<bool> _allowPublic = new("--insecure-allow-public")
+    {
+        Description = "Allow an address other than loopback without sign-in and HTTPS", Arity = ArgumentArity.Zero,
+    };
+
+    public static Command CreateCommand()
+    {
+        var self = new ConsoleCommand();
+        var command =
+            new Command("console", "Serve the web console for a cluster. With SASL settings that lack credentials, visitors sign in")
+        {
+            self._listen, self._url, self._tls, self._readOnly, self._allowPublic,
+        };
+        ConnectionOptions.Shared.AddTo(command);
+        command.SetCheckedAction(self.RunAsync);
+        return command;
+    }
+
+    private static SslStreamCertificateContext ReadCertificate(string file)
+    {
+        try
+        {
+            var store = CertificateStore.Read(File.ReadAllBytes(file), password: null);
+            return store.Key is null ? throw new ArgumentException($"--tls {file} has no private key") : TlsSettings.CreateContext(store);
+        }
+        catch (CertificateStoreException error)
+        {
+            throw new ArgumentException($"--tls {file} {error.Message}", error);
+        }
+    }
+
+    private static SaslMechanism[] GetSignInMechanisms(ClientSecurity security) => security switch
+    {
+        { Username.Length: > 0 } or { TokenProvider: not null } or { Sasl: SaslMechanism.None, NeedsSasl: not true } => [],
+        { Sasl: SaslMechanism.None } => [SaslMechanism.ScramSha512, SaslMechanism.ScramSha256, SaslMechanism.Plain],
+        _ => [security.Sasl],
+    };
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var (connection, url) =
+            (ConnectionOptions.Shared, parsed.GetValue(_url) is { } text ? ConsoleOptions.ParseUrl(_url.Name, text) : null);
+        var client = await connection.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false);
+        var mechanisms = GetSignInMechanisms(client.Security);
+        var certificate = parsed.GetValue(_tls) is { } file ? ReadCertificate(file) : null;
+        var endPoint = ListenerReader.ReadEndPoint(
+            parsed.GetValue(_listen) ?? ConsoleConfig.DefaultListen, "the console",
+            parsed.GetValue(_allowPublic) || (mechanisms.Length > 0 && certificate is not null),
+            "use a loopback address, --tls with SASL settings that lack credentials", _listen.Name, HostResolver.System);
+        if (mechanisms.Length == 0)
+        {
+            // Wrong settings are reported now, instead of on every page.
+            using var admin = new Admin(client);
+            await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        }
+
+        var settings = connection.GetSettings(parsed);
+        var server = new ConsoleServer(ListenSocket.Open(endPoint, NodeConsole.Backlog), new ConsoleOptions
+        {
+            ConfigureClient = options => settings.Configure(options).OnWarning = null,
+            Commands = new ConsoleCommands(),
+            OnError = (page, error) => ErrorOutput.Report($"{page} failed: {error}"),
+            ConnectionArguments =
+            [
+                .. settings.Brokers == ClientSettings.DefaultBrokers
+                    ? []
+                    : (string[])[ConnectionOptions.BrokerOptions[0], settings.Brokers],
+                .. client.Security.UseTls || client.Security.NeedsSasl == true
+                    ? [ConnectionOptions.FileOption, "client.properties"]
+                    : (string[])[],
+            ],
+            Mechanisms = mechanisms,
+            SharedPrincipal = Commands.Security.AuthorizationHint.GetPrincipal(mechanisms.Length == 0 ? client.Security : new()),
+            GetCertificate = certificate is null ? null : () => certificate, Url = url, IsReadOnly = parsed.GetValue(_readOnly),
+            HostNames = HostAndPort.TryParse(parsed.GetValue(_listen) ?? "", out var address) ? [address.Host] : [],
+        });
+        await using (server.ConfigureAwait(false))
+        {
+            parsed.InvocationConfiguration.Output.WriteLine($"Console {server.Address} for the cluster at {settings.Brokers}");
+            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return 0;
+    }
+}

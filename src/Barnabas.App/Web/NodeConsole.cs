@@ -1,0 +1,110 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using Barnabas.App.ClientConfig;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Logging;
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Platform.Sockets;
+using Barnabas.Broker.Security.Tls;
+using Barnabas.Client;
+using Barnabas.Client.Options;
+using Barnabas.Protocol.Certificates;
+using Barnabas.WebConsole;
+
+namespace Barnabas.App.Web;
+
+/// <summary>
+/// The web console of a node, which acts through one of the node's listeners like any other client. Owned by the main thread.
+/// </summary>
+internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, Uri? url, Socket socket) : IDisposable
+{
+    public const int Backlog = 128;
+
+    private const string LogSource = "console";
+
+    private static readonly (string Name, SaslMechanism Mechanism)[] PreferredMechanisms =
+    [
+        ("SCRAM-SHA-512", SaslMechanism.ScramSha512), ("SCRAM-SHA-256", SaslMechanism.ScramSha256), ("PLAIN", SaslMechanism.Plain),
+        ("OAUTHBEARER", SaslMechanism.OAuthBearer),
+    ];
+
+    /// <summary>Binds the console's port before the node starts. Returns null if the console is off, or its default port is busy.</summary>
+    /// <exception cref="StartupException">The settings are invalid, or the configured address cannot be bound.</exception>
+    public static NodeConsole? Bind(BrokerConfig config, OperatorLog log)
+    {
+        if (ConsoleConfig.Read(config) is not { } settings)
+        {
+            return null;
+        }
+
+        try
+        {
+            var url = config.Text(ConsoleConfig.UrlKey) is { Length: > 0 } text
+                ? ConsoleOptions.ParseUrl(ConsoleConfig.UrlKey, text)
+                : null;
+            return new NodeConsole(config, settings, url, ListenSocket.Open(settings.EndPoint, Backlog));
+        }
+        catch (ArgumentException error)
+        {
+            throw new StartupException($"{config.GetOrigin(ConsoleConfig.UrlKey)}: {error.Message}", error);
+        }
+        catch (IOException error) when (settings.IsDefault)
+        {
+            log.Warn(LogSource, ConsoleConfig.DescribeBusyDefault(error.Message));
+            return null;
+        }
+        catch (IOException error)
+        {
+            throw new StartupException($"{error.Message}; choose another address with {ConsoleConfig.ListenKey}", error);
+        }
+    }
+
+    /// <summary>Serves the console of a node that has started. The server takes over the socket.</summary>
+    public ConsoleServer Serve(BrokerNode node, OperatorLog log)
+    {
+        var clients = config.Listeners.Where(listener => !listener.IsController).ToList();
+        var address = node.ClientAddresses[clients.IndexOf(settings.Listener)].ToString();
+        var (tls, contexts) = (node.FindTls(settings.Listener), new ConditionalWeakTable<CertificateStore, SslStreamCertificateContext>());
+        var enabled = settings.Listener.UsesSasl ? new ListenerKeys(config, settings.Listener.Name).Items("sasl.enabled.mechanisms") : [];
+        return new ConsoleServer(socket, new ConsoleOptions
+        {
+            ConfigureClient = client =>
+            {
+                client.BootstrapServers = address;
+                (client.Security.UseTls, client.Security.ConfigureTls) = (tls is not null, options => TrustCluster(options, tls!));
+            },
+            Commands = new ConsoleCommands(),
+            OnError = (page, error) => log.Error(LogSource, $"{page} failed", error),
+            ConnectionArguments =
+            [
+                .. address == ClientSettings.DefaultBrokers ? [] : (string[])[ConnectionOptions.BrokerOptions[0], address],
+                .. settings.Listener.Protocol == SecurityProtocol.Plaintext
+                    ? []
+                    : (string[])[ConnectionOptions.FileOption, "client.properties"],
+            ],
+            Mechanisms = [.. PreferredMechanisms.Where(each => enabled.Contains(each.Name, StringComparer.OrdinalIgnoreCase))
+                .Select(each => each.Mechanism)],
+            GetCertificate = settings.UsesTls
+                ? () => contexts.GetValue(tls!.Stores.Keystore!, Client.Options.TlsSettings.CreateContext)
+                : null,
+            Url = url, HostNames = [.. clients.Select(listener => listener.Advertised.Host)],
+            IsReadOnly = config.Boolean(ConsoleConfig.ReadOnlyKey),
+        });
+    }
+
+    /// <summary>Frees the port of a node that did not start.</summary>
+    public void Dispose() => socket.Dispose();
+
+    // The console trusts what the listener trusts, and the issuers of the node's own certificate, which needs no truststore.
+    private static void TrustCluster(SslClientAuthenticationOptions options, ListenerTls tls)
+    {
+        var (keystore, truststore) = tls.Stores;
+        var anchors = new TrustAnchors([.. keystore!.Certificates, .. truststore?.Certificates ?? []]);
+        options.CertificateChainPolicy = anchors.CreatePolicy();
+        options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+            anchors.Validate(chain, errors) == SslPolicyErrors.None
+            || certificate?.GetRawCertData().AsSpan().SequenceEqual(keystore.Certificates[0].RawData) == true;
+    }
+}

@@ -1,0 +1,145 @@
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Browsing;
+using Barnabas.WebConsole.Pages;
+using Barnabas.WebConsole.Records;
+using Barnabas.WebConsole.Ui;
+using Barnabas.WebConsole.Visitors;
+
+namespace Barnabas.WebConsole.Changes;
+
+/// <summary>Resets the offsets of a group, and deletes a group. Both need a group without members. Stateless.</summary>
+internal static class GroupChanges
+{
+    public static async Task<Change> ResetOffsetsAsync(Visit visit)
+    {
+        var group = await visit.RequireGroupAsync();
+        var committed = await visit.RequireAsync(
+            new($"the offsets of group {group.Id}", $"Describe on group:{group.Id}"),
+            token => visit.Admin.Groups.GetOffsetsAsync(group.Id, token));
+        var topics = committed.Keys.Select(each => each.Topic).Distinct().Order(StringComparer.Ordinal).ToList();
+        return new Change(
+            "Reset offsets", GetParent(group), $"Read on group:{group.Id} and on topic:{visit.Get("topic")}",
+            () => PlanResetAsync(visit, group, committed))
+        {
+            IsReviewed = true, Introduction = DescribeMembers(group),
+            Fields =
+            [
+                topics.Count > 0 ? Field.Choice("topic", "Topic", topics.Select(topic => (topic, topic)))
+                    : new("topic", "Topic") { IsRequired = true, IsShort = true },
+                new("partition", "Partition") { IsShort = true, Placeholder = "all" },
+                Field.Choice(
+                    "to", "Move to", ("start", "Oldest"), ("end", "Newest"), ("time", "Time"), ("offset", "Offset"), ("shift", "Shift by")),
+                new("at", "Time, offset or shift") { IsShort = true, Placeholder = "-1h, 1200 or -10" },
+            ],
+        };
+    }
+
+    public static async Task<Change> DeleteAsync(Visit visit)
+    {
+        var group = await visit.RequireGroupAsync();
+        return new Change("Delete group", GetParent(group), $"Delete on group:{group.Id}", () =>
+        {
+            RejectIfActive(group);
+            return Task.FromResult(
+                new ChangePlan(visit.Format(new ShellCommand("group delete", group.Id).WithFlag("--execute")), async () =>
+            {
+                await visit.Visitor.Operator.Groups.DeleteAsync(group.Id);
+                return new($"Deleted the group {group.Id}", "groups");
+            })
+            {
+                Warning = $"This deletes {group.Id} and its offsets. A consumer that joins later starts where its reset policy says.",
+                ConfirmedName = VisibleText.Escape(group.Id),
+            });
+        })
+        {
+            IsReviewed = true,
+        };
+    }
+
+    private static Link GetParent(GroupInfo group) => new(group.Id, Links.To("group", ("group", group.Id)));
+
+    private static string? DescribeMembers(GroupInfo group) => group.Members.Count == 0 ? null
+        : $"The group has {Plural.Format(group.Members.Count, "member")}. Stop these consumers first: "
+            + $"{Figures.List(group.Members.Select(member => $"{member.ClientId} on {member.Host.TrimStart('/')}"))}.";
+
+    private static void RejectIfActive(GroupInfo group)
+    {
+        if (DescribeMembers(group) is { } members)
+        {
+            throw new PageException(StatusCodes.Status409Conflict, members);
+        }
+    }
+
+    private static async Task<ChangePlan> PlanResetAsync(
+        Visit visit, GroupInfo group, IReadOnlyDictionary<TopicPartition, GroupOffset> committed)
+    {
+        RejectIfActive(group);
+        var (topic, to) = (await visit.RequireTopicAsync(), visit.Require("to"));
+        var only = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
+        long? number = to is "start" or "end"
+            ? (visit.Has("at") ? throw new ArgumentException("Clear the value, or move to a time, an offset or a shift.") : null)
+            : !visit.Has("at") ? throw new ArgumentException($"Enter the {to}.")
+            : to == "time" ? RecordQuery.ParseTime(visit.Require("at"))
+            : visit.GetNumber("at", min: to == "shift" ? -long.MaxValue : 0, max: long.MaxValue);
+        long? FindCommitted(int partition) => committed.GetValueOrDefault(new(topic.Name, partition))?.Offset;
+
+        // A confirmation applies the offsets that the visitor saw, although the end of the log and the time have moved.
+        var targets = visit.Form?[ChangeFlow.ReviewedField] is [{ } reviewed]
+            ? OffsetRange.Parse(reviewed).ToDictionary(range => range.Partition, range => range.Start)
+            : await FindTargetsAsync(visit, topic, only, to, number, FindCommitted);
+        var command = new ShellCommand("group seek", group.Id).With("--topic", topic.Name).With("--partition", only)
+            .With(to == "shift" ? "--shift-by" : "--to", to == "time" ? RecordTime.Format(number!.Value) : (object?)number ?? to)
+            .WithFlag("--execute");
+        return new ChangePlan(visit.Format(command), async () =>
+        {
+            await visit.Visitor.Operator.Groups.SetOffsetsAsync(
+                group.Id, targets.ToDictionary(each => new TopicPartition(topic.Name, each.Key), each => new GroupOffset(each.Value)));
+            return new($"Reset the offsets of {Plural.Format(targets.Count, "partition")}");
+        })
+        {
+            Reviewed = OffsetRange.Format(targets.Select(each => new OffsetRange(each.Key, each.Value, each.Value))),
+            Details = new Grid("Plan", ["Partition", Column.Number("Current offset"), Column.Number("New offset"), "Effect"],
+            [
+                .. targets.Select(Cell[] (each) =>
+                [
+                    $"{topic.Name}-{each.Key}", Figures.Exact(FindCommitted(each.Key)) ?? Cell.None, Figures.Exact(each.Value),
+                    (each.Value - FindCommitted(each.Key)) switch
+                    {
+                        > 0 and var skipped => Cell.Badge($"skips {Figures.Count(skipped)}", Tone.Warning),
+                        < 0 and var repeated => Cell.Badge($"reads {Figures.Count(-repeated)} again", Tone.Accent),
+                        _ => Cell.None,
+                    },
+                ]),
+            ]),
+        };
+    }
+
+    private static async Task<Dictionary<int, long>> FindTargetsAsync(
+        Visit visit, TopicInfo topic, int? only, string to, long? number, Func<int, long?> findCommitted)
+    {
+        List<int> partitions =
+        [
+            .. topic.Partitions.Select(each => each.Partition)
+                .Where(each => (only ?? each) == each && (to != "shift" || findCommitted(each) is not null)),
+        ];
+        var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.CallTimeout);
+
+        // The end is read first: a record that arrives between the two requests must not be skipped.
+        var logs = await reader.GetRangesAsync(partitions, visit.CancellationToken);
+        var byTime = to == "time" ? await reader.FindOffsetsAsync(partitions, number!.Value, visit.CancellationToken) : null;
+        return partitions.Count == 0 ? throw new ArgumentException("The group has no committed offset to shift in these partitions.")
+            : logs.Count < partitions.Count || byTime?.Count < partitions.Count
+                ? throw new PageException(
+                    StatusCodes.Status504GatewayTimeout, $"The leaders of some partitions of {topic.Name} do not respond.")
+            : logs.ToDictionary(log => log.Partition, log => (long)Int128.Clamp(to switch
+            {
+                "start" => log.Start,
+                "end" => log.End,
+                "time" => byTime![log.Partition] < 0 ? log.End : byTime[log.Partition],
+                "shift" => (Int128)findCommitted(log.Partition)!.Value + number!.Value,
+                _ => number!.Value,
+            }, log.Start, log.End));
+    }
+}

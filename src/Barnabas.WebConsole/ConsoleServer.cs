@@ -1,0 +1,84 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using Barnabas.WebConsole.Hosting;
+
+namespace Barnabas.WebConsole;
+
+/// <summary>
+/// Serves the web console on a listening socket. Until the first connection arrives, one thread waits for the socket, and no part of
+/// ASP.NET Core is loaded. Created and disposed by one caller.
+/// </summary>
+internal sealed class ConsoleServer : IAsyncDisposable
+{
+    private readonly Socket _socket;
+    private readonly Lock _lock = new();
+    private Task<IAsyncDisposable?>? _host;
+    private bool _isDisposed;
+
+    /// <summary>Takes ownership of a socket that already listens.</summary>
+    public ConsoleServer(Socket socket, ConsoleOptions options)
+    {
+        _socket = socket;
+        var bound = (IPEndPoint)socket.LocalEndPoint!;
+        var host = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any) ? $"localhost:{bound.Port}" : $"{bound}";
+        Address = options.Url?.AbsoluteUri ?? $"{(options.GetCertificate is null ? "http" : "https")}://{host}";
+        new Thread(() => WaitForConnection(options)) { Name = "console", IsBackground = true }.Start();
+    }
+
+    /// <summary>The URL at which a browser finds the console.</summary>
+    public string Address { get; }
+
+    /// <summary>Whether a connection has arrived, which starts the web server.</summary>
+    public bool IsStarted => Volatile.Read(ref _host) is not null;
+
+    /// <summary>Ends all requests, signs out all visitors, and frees the port.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+        }
+
+        if (_host is not null && await _host is { } host)
+        {
+            await host.DisposeAsync();
+        }
+
+        _socket.Dispose();
+    }
+
+    // Inlining would load the assemblies of ASP.NET Core when a managed build compiles the caller.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static async Task<IAsyncDisposable?> StartAsync(Socket socket, ConsoleOptions options)
+    {
+        try
+        {
+            return await KestrelHost.StartAsync(socket, options);
+        }
+        catch (Exception error)
+        {
+            // The broker in this process continues without its console.
+            options.OnError("the web server", error);
+            socket.Dispose();
+            return null;
+        }
+    }
+
+    private void WaitForConnection(ConsoleOptions options)
+    {
+        try
+        {
+            _socket.Poll(-1, SelectMode.SelectRead);
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            _host = _isDisposed ? null : Task.Run(() => StartAsync(_socket, options));
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using System.Net;
+
+namespace Barnabas.WebConsole.Hosting;
+
+/// <summary>Protects the console against other websites that are open in a visitor's browser. Stateless.</summary>
+internal static class BrowserGuard
+{
+    private const string Policy = "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; "
+        + "require-trusted-types-for 'script'; trusted-types fragments";
+
+    /// <summary>Sets the headers that every response has.</summary>
+    public static void AddHeaders(IHeaderDictionary headers)
+    {
+        (headers.ContentSecurityPolicy, headers.XContentTypeOptions, headers.CacheControl) = (Policy, "nosniff", "no-store");
+        (headers["Referrer-Policy"], headers["Cross-Origin-Resource-Policy"]) = ("same-origin", "same-origin");
+    }
+
+    /// <summary>Whether a request names this server. Another name may have been rebound to its address by a website's DNS server.</summary>
+    public static bool IsKnownHost(HttpRequest request, ConsoleOptions options) =>
+        request.Host.Host is var host && (IPAddress.TryParse(host, out _)
+            || options.HostNames.Append("localhost").Append(options.Url?.IdnHost).Contains(host, StringComparer.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// Whether a page of the console sent a request, or a program that is not a browser. A <c>SameSite</c> cookie is not enough, because
+    /// browsers treat other ports of the host as the same site.
+    /// </summary>
+    public static bool IsSameOrigin(HttpRequest request, ConsoleOptions options)
+    {
+        var (site, origin) = ((string?)request.Headers["Sec-Fetch-Site"], (string?)request.Headers.Origin);
+        return site is not null ? site == "same-origin"
+            : origin is null || origin == $"{request.Scheme}://{request.Host}" || origin == options.Url?.GetLeftPart(UriPartial.Authority);
+    }
+
+    /// <summary>
+    /// Whether another website embeds or fetches a page, which would make the cluster work for it. Following a link is fine.
+    /// </summary>
+    public static bool IsForeignSubrequest(HttpRequest request) =>
+        (string?)request.Headers["Sec-Fetch-Site"] is "cross-site" or "same-site" && request.Headers["Sec-Fetch-Dest"] != "document";
+}

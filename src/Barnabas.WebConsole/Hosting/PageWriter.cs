@@ -1,0 +1,33 @@
+using Barnabas.WebConsole.Ui;
+using Barnabas.WebConsole.Views;
+using Barnabas.WebConsole.Visitors;
+using RazorSlices;
+
+namespace Barnabas.WebConsole.Hosting;
+
+/// <summary>Sends a page in its frame, or only its content for a refresh. Stateless.</summary>
+internal static class PageWriter
+{
+    /// <summary>Whether a script requests the content of a page that the browser already shows.</summary>
+    public static bool IsRefresh(HttpRequest request) => request.Headers.ContainsKey("X-Fragment");
+
+    public static Task SendAsync(Visit visit, Section section, Page page)
+    {
+        Block[] outcome = visit.Visitor.Outcomes.Find(visit.Get(ChangeOutcomes.Parameter)) is { } notice ? [notice] : [];
+        page = page with
+        {
+            Blocks = [.. outcome, .. visit.Problems, .. page.Blocks], Actions = visit.FilterActions(page.Actions),
+            RefreshSeconds = visit.IsWaiting && visit.Form is null ? 1 : page.RefreshSeconds,
+        };
+        var frame = new Frame(page, section, visit.Visitor.Principal, visit.Visitor.HasCookie, visit.Options.IsReadOnly);
+        return SendAsync(visit.Http, page.Status, IsRefresh(visit.Http.Request) ? PageView.Create(page) : FrameView.Create(frame));
+    }
+
+    public static async Task SendAsync(HttpContext http, int status, RazorSlice view)
+    {
+        // A failure while rendering can still become a 500 response, because nothing was sent.
+        var html = await view.RenderAsync();
+        (http.Response.StatusCode, http.Response.ContentType) = (status, "text/html; charset=utf-8");
+        await http.Response.WriteAsync(html);
+    }
+}

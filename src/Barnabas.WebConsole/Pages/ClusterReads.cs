@@ -1,0 +1,125 @@
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Statistics;
+using Barnabas.WebConsole.Ui;
+using Barnabas.WebConsole.Visitors;
+
+namespace Barnabas.WebConsole.Pages;
+
+/// <summary>
+/// The reads that several pages share. Each broker is read separately, so that a failed one hides only its part. Stateless.
+/// </summary>
+internal static class ClusterReads
+{
+    public const string DescribeCluster = "Describe on the cluster";
+
+    public static Task<ClusterInfo> RequireBrokersAsync(this Visit visit) =>
+        visit.RequireAsync(new("the brokers", DescribeCluster), visit.Admin.Cluster.DescribeBrokersAsync);
+
+    public static Task<IReadOnlyList<TopicInfo>> RequireTopicsAsync(this Visit visit) =>
+        visit.RequireAsync(new("the topics", "Describe on the topics"), visit.Admin.Topics.ListAsync);
+
+    /// <summary>Describes the topic that the request names.</summary>
+    public static Task<TopicInfo> RequireTopicAsync(this Visit visit, string parameter = "topic")
+    {
+        var name = visit.Require(parameter);
+        return visit.RequireAsync(
+            new($"the topic {name}", $"Describe on topic:{name}"), token => visit.Admin.Topics.DescribeAsync(name, token));
+    }
+
+    /// <summary>Describes the group that the request names.</summary>
+    public static Task<GroupInfo> RequireGroupAsync(this Visit visit)
+    {
+        var id = visit.Require("group");
+        return visit.RequireAsync(new($"the group {id}", $"Describe on group:{id}"), token => visit.Admin.Groups.DescribeAsync(id, token));
+    }
+
+    public static Task<QuorumInfo?> ReadQuorumAsync(this Visit visit) =>
+        visit.ReadAsync(new("the controller quorum", DescribeCluster), visit.Visitor.Operator.Quorum.DescribeAsync);
+
+    public static Task<IReadOnlyList<Reassignment>?> ReadReassignmentsAsync(this Visit visit) =>
+        visit.ReadAsync(new("the reassignments", DescribeCluster), visit.Visitor.Operator.Replicas.ListReassignmentsAsync);
+
+    /// <summary>Returns the log directories of the brokers that respond. Without the permission, there are none.</summary>
+    public static Task<List<LogDirInfo>> ReadLogDirsAsync(this Visit visit) => visit.ReadFromBrokersAsync(
+        "the disks", maxAgeSeconds: 4, async Task<IReadOnlyList<LogDirInfo>> (id, token) =>
+        {
+            try
+            {
+                return await visit.Admin.Replicas.ListLogDirsAsync([id], null, token);
+            }
+            catch (Client.BarnabasException error) when (error.Error == Base.ErrorCode.ClusterAuthorizationFailed)
+            {
+                return [];
+            }
+        });
+
+    /// <summary>Returns the groups of the brokers that respond.</summary>
+    public static async Task<List<GroupSummary>> ReadGroupsAsync(this Visit visit) =>
+    [
+        .. (await visit.ReadFromBrokersAsync(
+            "the groups", maxAgeSeconds: 0, (id, token) => visit.Admin.Groups.ListAsync(id, visit.Admin.Calls.Begin(token))))
+            .DistinctBy(group => group.Id),
+    ];
+
+    /// <summary>Returns the current rates and lag, or null if no broker provides them.</summary>
+    public static async Task<ClusterSummary?> ReadSummaryAsync(this Visit visit)
+    {
+        var summary =
+            await visit.ReadStatisticsAsync("the rates and the lag", visit.Admin.Statistics.GetSummaryAsync, each => each.Coverage);
+        return summary?.Coverage.Responded.Count > 0 ? summary : null;
+    }
+
+    /// <summary>Reads statistics, and names the brokers that do not respond.</summary>
+    public static async Task<T?> ReadStatisticsAsync<T>(
+        this Visit visit, string name, Func<TimeSpan, CancellationToken, Task<T>> read, Func<T, Coverage> getCoverage)
+        where T : class
+    {
+        var timeout = visit.PartialTime;
+        var result = await visit.ReadAsync(new(name, DescribeCluster), token => read(timeout, token));
+        var coverage = result is null ? null : getCoverage(result);
+        visit.ReportMissing(coverage is null || coverage.IsUnsupported || coverage.IsDenied ? [] : coverage.Missing);
+        return result;
+    }
+
+    /// <summary>Returns the exact lag of some groups, and names the brokers that do not respond.</summary>
+    public static async Task<IReadOnlyDictionary<string, GroupBacklog>> ReadBacklogsAsync(
+        this Visit visit, IReadOnlyCollection<string> groups)
+    {
+        var backlogs = await visit.Admin.Statistics.GetBacklogsAsync(groups, visit.RemainingTime, visit.CancellationToken);
+        visit.ReportMissing(backlogs.Missing);
+        return backlogs.Groups;
+    }
+
+    /// <summary>Returns the committed offsets of all groups for a topic, and names the brokers that do not respond.</summary>
+    public static async Task<IReadOnlyCollection<GroupBacklog>> ReadCommitsAsync(this Visit visit, string topic)
+    {
+        var timeout = visit.PartialTime;
+        var commits = await visit.ReadAsync(
+            new($"the groups of {topic}", "Describe on the groups", MaxAgeSeconds: 4),
+            token => visit.Admin.Statistics.GetTopicCommitsAsync(topic, timeout, token));
+        visit.ReportMissing(commits?.Missing ?? []);
+        return [.. commits?.Groups.Values.OrderBy(group => group.Id, StringComparer.Ordinal) ?? Enumerable.Empty<GroupBacklog>()];
+    }
+
+    /// <summary>Joins the lists of the live brokers.</summary>
+    public static async Task<List<T>> ReadFromBrokersAsync<T>(
+        this Visit visit, string name, int maxAgeSeconds, Func<int, CancellationToken, Task<IReadOnlyList<T>>> read)
+    {
+        var brokers = await visit.RequireAsync(
+            new("the live brokers", DescribeCluster), token => visit.Admin.Calls.GetBrokerIdsAsync(visit.Admin.Calls.Begin(token)));
+        var lists = await Task.WhenAll(
+            brokers.Select(id => visit.ReadAsync(new($"{name} of broker {id}", DescribeCluster, maxAgeSeconds), token => read(id, token))));
+        return [.. lists.SelectMany(list => list ?? [])];
+    }
+
+    private static void ReportMissing(this Visit visit, IEnumerable<MissingNode> nodes)
+    {
+        foreach (var node in nodes)
+        {
+            visit.Report(node.Reason == UnknownReason.NotSupported
+                ? new Notice(Tone.Neutral, $"Broker {node.NodeId} provides no statistics", "The figures omit it.")
+                : new Notice(
+                    Tone.Warning, $"Broker {node.NodeId} does not respond", "The figures that depend on it are unknown or omit it."));
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Statistics;
+using Barnabas.WebConsole.Ui;
+using Barnabas.WebConsole.Visitors;
+
+namespace Barnabas.WebConsole.Pages;
+
+/// <summary>The list of topics. It sends a fixed number of requests, however many topics and groups exist. Stateless.</summary>
+internal static class TopicListPage
+{
+    public static async Task<Page> CreateAsync(Visit visit)
+    {
+        var (topicsTask, summaryTask, dirsTask) = (visit.RequireTopicsAsync(), visit.ReadSummaryAsync(), visit.ReadLogDirsAsync());
+        await Task.WhenAll(topicsTask, summaryTask, dirsTask);
+        var (summary, sizes) = (summaryTask.Result, new PartitionSizes(dirsTask.Result));
+        var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
+        var topics = topicsTask.Result.Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
+        var listing = new Listing<TopicInfo>(
+            visit, "topics", topics, topic => topic.Name,
+            new("Topic", topic => Links.Topic(topic.Name), topic => topic.Name),
+            new("ISR", topic => StateCells.Replication(topic.Partitions), topic => -StateCells.CountUnhealthy(topic.Partitions)),
+            new(Column.Number("Partitions"), topic => Figures.Count(topic.Partitions.Count), topic => topic.Partitions.Count),
+            new(Column.Number("Replicas"), topic => Figures.Count(CountReplicas(topic)), topic => CountReplicas(topic)),
+            new(Column.Number("Size"), topic => Figures.Bytes(sizes.Find(topic)), topic => sizes.Find(topic)),
+            summary is null ? null
+                : new(Column.Number("Records"), topic => Figures.Rate(GetRates(topic)?.RecordsIn), topic => GetRates(topic)?.RecordsIn),
+            summary is null
+                ? null
+                : new(Column.Number("In"), topic => Figures.ByteRate(GetRates(topic)?.BytesIn), topic => GetRates(topic)?.BytesIn),
+            summary is null ? null : new(Column.Number("Groups"), FormatGroups, topic => lags[topic.Name].Count()),
+            summary is null ? null : new(Column.Number("Max lag"), FormatLag, topic => lags[topic.Name].Max(lag => lag.Records)));
+        var grid = listing.ToGrid(new EmptyState("topics", "There is no topic that you may describe.")
+        {
+            Command = visit.Format(new("topic create", "greetings")),
+        });
+        Link[] choices =
+        [
+            new("Application", visit.Link(("internal", null), ("page", null))) { IsCurrent = !visit.Has("internal") },
+            new("All", visit.Link(("internal", 1), ("page", null))) { IsCurrent = visit.Has("internal") },
+        ];
+        return new Page("Topics", [grid with { Choices = choices }])
+        {
+            Badges = [Cell.Badge(Figures.Count(topics.Count)!)], Actions = [Link.Change("Create topic", "create-topic", Tone.Accent)],
+        };
+
+        TopicRates? GetRates(TopicInfo topic) => summary!.GetRates(topic.Name, topic.Partitions.Select(each => each.Leader).OfType<int>());
+
+        Cell FormatGroups(TopicInfo topic) => lags[topic.Name].Count() is > 0 and var count
+            ? Cell.Link(Figures.Count(count)!, Links.To("topic-groups", ("topic", topic.Name)))
+            : summary!.Coverage.IsComplete ? Cell.None : Cell.Unknown;
+
+        Cell FormatLag(TopicInfo topic) => !lags.Contains(topic.Name) ? FormatGroups(topic) : StateCells.Lag(
+            lags[topic.Name].All(lag => lag.Records is not null) ? lags[topic.Name].Max(lag => lag.Records) : null, hasExpired: false);
+    }
+
+    private static int? CountReplicas(TopicInfo topic) => topic.Partitions.Max(partition => (int?)partition.Replicas.Count);
+}

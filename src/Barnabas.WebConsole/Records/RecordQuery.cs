@@ -1,0 +1,105 @@
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Browsing;
+using Barnabas.Client.Browsing.Filters;
+using Barnabas.WebConsole.Visitors;
+
+namespace Barnabas.WebConsole.Records;
+
+/// <summary>The parameters of the record browser, and the offsets that they select. Used by one request.</summary>
+internal sealed class RecordQuery
+{
+    public const int DefaultCount = 50, MaxCount = 500;
+
+    /// <summary>The values of the parameter <c>from</c>. The first is the default.</summary>
+    public static readonly (string Value, string Label)[] Starts =
+        [("newest", "Newest"), ("oldest", "Oldest"), ("offset", "Offset"), ("time", "Time"), ("group", "Group")];
+
+    private readonly Visit _visit;
+    private readonly TopicInfo _topic;
+    private readonly long? _startNumber, _untilMs;
+
+    /// <exception cref="ArgumentException">A parameter is invalid.</exception>
+    public RecordQuery(Visit visit, TopicInfo topic)
+    {
+        (_visit, _topic, From) = (visit, topic, visit.Get("from") ?? Starts[0].Value);
+        Partition = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
+        Filter = visit.Get("filter") is { } filter ? RecordFilter.Parse(filter) : null;
+        Count = (int)(visit.GetNumber("count", min: 1, max: MaxCount) ?? DefaultCount);
+        _untilMs = visit.Get("until") is { } until ? ParseTime(until) : null;
+        _startNumber = From switch
+        {
+            "newest" or "oldest" => null,
+            "offset" or "time" or "group" when !visit.Has("at") => throw new ArgumentException($"Enter the {From} at which to start."),
+            "offset" => long.TryParse(visit.Get("at"), out var offset) && offset >= 0 ? offset
+                : throw new ArgumentException($"'{visit.Get("at")}' is not an offset."),
+            "time" => ParseTime(visit.Get("at")!),
+            "group" => null,
+            _ => throw new ArgumentException($"'{From}' is not a starting point."),
+        };
+        Reader = new TopicReader(visit.Admin, topic, readsCommitted: !visit.Has("uncommitted"), visit.Options.PageTimeout * 2);
+    }
+
+    public string From { get; }
+
+    public int? Partition { get; }
+
+    public RecordFilter? Filter { get; }
+
+    public int Count { get; }
+
+    public TopicReader Reader { get; }
+
+    public int[] Partitions => Partition is { } only ? [only] : [.. _topic.Partitions.Select(each => each.Partition)];
+
+    public ScanOptions ScanOptions => new() { IsNewestFirst = From == "newest", Filter = Filter, MaxMatches = Count };
+
+    /// <summary>Parses a time in UTC, or a duration before now such as <c>-1h</c>, into Unix milliseconds.</summary>
+    /// <exception cref="ArgumentException">The text is neither.</exception>
+    public static long ParseTime(string text) => Math.Max(0,
+        RecordTime.TryParseDuration(text.Trim().TrimStart('-'), out var ageMs) ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - ageMs
+        : RecordTime.TryParse(text, out var timeMs) ? timeMs
+        : throw new ArgumentException($"'{text}' is not a time. Write 2026-01-31 10:00 for UTC, or -1h30m for a time before now."));
+
+    /// <summary>Fixes the offsets to search, and returns them with the partitions whose leaders do not respond.</summary>
+    public async Task<(List<OffsetRange> Ranges, List<int> Unavailable)> FindRangesAsync()
+    {
+        if (_visit.Get("cursor") is { } cursor)
+        {
+            return ([.. OffsetRange.Parse(cursor).Where(range => range.Partition < _topic.Partitions.Count)], []);
+        }
+
+        var token = _visit.CancellationToken;
+        var online = Partitions.Where(partition => _topic.Partitions[partition].Leader is not null).ToList();
+        var ranges = await Reader.GetRangesAsync(online, token);
+        if (From == "group")
+        {
+            var committed = await _visit.Admin.Groups.GetOffsetsAsync(_visit.Require("at"), token);
+            ranges = committed.Keys.Any(each => each.Topic == _topic.Name)
+                ? ranges.ConvertAll(
+                    range => StartAt(range, committed.GetValueOrDefault(new TopicPartition(_topic.Name, range.Partition))?.Offset ?? 0))
+                : throw new ArgumentException($"The group {_visit.Get("at")} has no committed offset for this topic.");
+        }
+        else if (_startNumber is { } start)
+        {
+            ranges = From == "time" ? await CutAsync(ranges, start, keepsLater: true) : ranges.ConvertAll(range => StartAt(range, start));
+        }
+
+        ranges = _untilMs is { } until ? await CutAsync(ranges, until, keepsLater: From == "newest") : ranges;
+        return (ranges, [.. Partitions.Except(ranges.Select(range => range.Partition))]);
+    }
+
+    private static OffsetRange StartAt(OffsetRange range, long offset) => range with { Start = Math.Max(range.Start, offset) };
+
+    private async Task<List<OffsetRange>> CutAsync(List<OffsetRange> ranges, long timeMs, bool keepsLater)
+    {
+        var found = await Reader.FindOffsetsAsync(ranges.Select(range => range.Partition), timeMs, _visit.CancellationToken);
+        return
+        [
+            .. from range in ranges
+               where found.ContainsKey(range.Partition)
+               let offset = found[range.Partition] < 0 ? range.End : Math.Min(found[range.Partition], range.End)
+               select keepsLater ? StartAt(range, offset) : range with { End = offset },
+        ];
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text;
+using Barnabas.WebConsole.Ui;
+
+namespace Barnabas.WebConsole;
+
+/// <summary>A <c>barnabas</c> command line that a visitor can paste into a shell. Immutable.</summary>
+/// <param name="Name">The command, such as <c>topic create</c>.</param>
+/// <param name="Arguments">The positional arguments.</param>
+internal sealed record ShellCommand(string Name, params string[] Arguments)
+{
+    /// <summary>The options, with a value of null for a flag.</summary>
+    public IReadOnlyList<(string Name, string? Value)> Options { get; private init; } = [];
+
+    /// <summary>Adds an option, unless its value is null.</summary>
+    public ShellCommand With(string option, object? value) =>
+        value is null ? this : this with { Options = [.. Options, (option, FormattableString.Invariant($"{value}"))] };
+
+    /// <summary>Adds an option without a value.</summary>
+    public ShellCommand WithFlag(string option, bool isSet = true) => isSet ? this with { Options = [.. Options, (option, null)] } : this;
+
+    /// <summary>Formats the command, with the options that select the cluster.</summary>
+    public string Format(IEnumerable<string> connection)
+    {
+        IEnumerable<string> options =
+        [
+            .. Options.SelectMany(IEnumerable<string> (option) => option.Value is null ? [option.Name]
+                : option.Value.StartsWith('-') ? [$"{option.Name}={option.Value}"] : [option.Name, option.Value]),
+            .. connection,
+        ];
+
+        // Anyone who can create a group chooses its name, which must not become an option.
+        IEnumerable<string> words = Arguments.Any(argument => argument.StartsWith('-'))
+            ? [.. options, "--", .. Arguments] : [.. Arguments, .. options];
+        return string.Join(' ', words.Select(Quote).Prepend($"barnabas {Name}"));
+    }
+
+    /// <summary>Quotes a word for a POSIX shell. Invisible characters become escapes, so that the word is what it appears to be.</summary>
+    public static string Quote(string word) =>
+        word.Length > 0 && word.All(character => char.IsAsciiLetterOrDigit(character) || "-_.,:=/@+".Contains(character)) ? word
+        : word.EnumerateRunes().All(VisibleText.IsPrintable) ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
+        : $"$'{string.Concat(word.EnumerateRunes().Select(Escape))}'";
+
+    private static string Escape(Rune rune) => VisibleText.IsPrintable(rune) && rune.Value is not ('\'' or '\\') ? $"{rune}"
+        : string.Concat(Encoding.UTF8.GetBytes($"{rune}").Select(each => $"\\x{each:x2}"));
+}

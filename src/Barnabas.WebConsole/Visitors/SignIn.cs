@@ -1,0 +1,182 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.WebConsole.Hosting;
+using Barnabas.WebConsole.Ui;
+using Barnabas.WebConsole.Views;
+
+namespace Barnabas.WebConsole.Visitors;
+
+/// <summary>Identifies the visitor of a request. Only the cluster validates credentials, through SASL. Thread-safe.</summary>
+internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
+{
+    public const string Path = "sign-in", OutPath = "sign-out";
+
+    private const int MaxCredentialLength = 16 << 10;
+
+    private readonly SignInThrottle _throttle = new(options.Time);
+
+    // Each attempt has a client, which costs threads.
+    private readonly SemaphoreSlim _attempts = new(8);
+
+    private IEnumerable<SaslMechanism> PasswordMechanisms => options.Mechanisms.Where(each => each != SaslMechanism.OAuthBearer);
+
+    public static bool Handles(string path) => path is Path or OutPath;
+
+    /// <summary>Returns the visitor, or null if the request must sign in.</summary>
+    /// <param name="http">The request.</param>
+    /// <param name="isActive">Whether the visitor caused the request, which a page's automatic refresh does not show.</param>
+    /// <exception cref="PageException">The cluster rejects the credentials of a header.</exception>
+    public async Task<Visitor?> FindVisitorAsync(HttpContext http, bool isActive)
+    {
+        var visitor = options.Mechanisms.Count == 0 ? visitors.GetShared() : FindByCookie(http) ?? await FindByHeaderAsync(http);
+        if (isActive)
+        {
+            visitor?.MarkActive();
+        }
+
+        return visitor;
+    }
+
+    /// <summary>Serves the form, signs in, or signs out.</summary>
+    public async Task HandleAsync(HttpContext http, string path)
+    {
+        var (isPost, next) = (HttpMethods.IsPost(http.Request.Method), GetLocalUrl(http.Request.Query["next"]));
+        var form = new SignInForm(Links.To(Path, ("next", next)), PasswordMechanisms.Any());
+        if (isPost && FindByCookie(http) is { } previous)
+        {
+            visitors.Remove(visitor => visitor == previous);
+        }
+
+        try
+        {
+            if (path == Path && options.Mechanisms.Count > 0)
+            {
+                if (!isPost || !http.Request.HasFormContentType)
+                {
+                    await PageWriter.SendAsync(http, StatusCodes.Status200OK, SignInView.Create(form));
+                    return;
+                }
+
+                var fields = await http.Request.ReadFormAsync();
+                form = form with { User = fields["user"].ToString() };
+                var cookie = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(32));
+                visitors.Add($"cookie {cookie}", await AuthenticateAsync(http, form.User, fields["password"].ToString(), hasCookie: true));
+                SetCookie(http, cookie);
+            }
+            else if (isPost)
+            {
+                SetCookie(http, null);
+            }
+
+            (http.Response.StatusCode, http.Response.Headers.Location) = (StatusCodes.Status303SeeOther, next ?? "./");
+        }
+        catch (PageException error)
+        {
+            await PageWriter.SendAsync(http, error.Status, SignInView.Create(form with { Error = error.Message }));
+        }
+    }
+
+    // Only the path of a known page is accepted, so that a link cannot send a visitor to another website.
+    private static string? GetLocalUrl(string? text) =>
+        text?.Split('?', 2) is [{ Length: > 0 } path, ..] && Routes.Find(path) is not null && text.All(each => each is > ' ' and < '\x7f')
+            ? text : null;
+
+    // Browsers share cookies among the ports of a host.
+    private static string GetCookieName(HttpContext http) => $"barnabas-{http.Connection.LocalPort}";
+
+    // The name is only displayed. The broker derives the principal itself, from the token that it has validated.
+    private static string GetTokenSubject(string token)
+    {
+        try
+        {
+            using var claims = JsonDocument.Parse(Base64Url.DecodeFromChars(token.Split('.').ElementAtOrDefault(1)));
+            return claims.RootElement.GetProperty("sub").GetString() ?? "";
+        }
+        catch (Exception error) when (error is FormatException or JsonException or KeyNotFoundException or InvalidOperationException)
+        {
+            return "(token)";
+        }
+    }
+
+    // Without a Path attribute, the cookie applies to the directory that the browser sees, including a proxy's prefix.
+    private void SetCookie(HttpContext http, string? value) => http.Response.Headers.SetCookie =
+        $"{GetCookieName(http)}={value}; HttpOnly; SameSite=Strict{(value is null ? "; Max-Age=0" : "")}"
+        + (http.Request.IsHttps || options.Url?.Scheme == Uri.UriSchemeHttps ? "; Secure" : "");
+
+    private Visitor? FindByCookie(HttpContext http) =>
+        http.Request.Cookies[GetCookieName(http)] is { } cookie ? visitors.Find($"cookie {cookie}") : null;
+
+    private async Task<Visitor?> FindByHeaderAsync(HttpContext http)
+    {
+        var acceptsTokens = options.Mechanisms.Contains(SaslMechanism.OAuthBearer);
+        var header = acceptsTokens && (string?)http.Request.Headers["X-Forwarded-Access-Token"] is { } forwarded
+            ? $"Bearer {forwarded}" : http.Request.Headers.Authorization.ToString();
+        var (secret, decoded) = ($"header {header}", new byte[header.Length]);
+        return visitors.Find(secret) ?? header.Split(' ', 2) switch
+        {
+            ["Bearer", var token] when acceptsTokens => visitors.Add(secret, await AuthenticateAsync(
+                http, GetTokenSubject(token), token, [SaslMechanism.OAuthBearer], hasCookie: false)),
+            ["Basic", var pair] when Convert.TryFromBase64String(pair, decoded, out var length)
+                && Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [var user, var password] =>
+                visitors.Add(secret, await AuthenticateAsync(http, user, password, hasCookie: false)),
+            _ => null,
+        };
+    }
+
+    private Task<Visitor> AuthenticateAsync(HttpContext http, string user, string password, bool hasCookie) =>
+        AuthenticateAsync(http, user, password, user.Length > 0 ? PasswordMechanisms : [], hasCookie);
+
+    private async Task<Visitor> AuthenticateAsync(
+        HttpContext http, string user, string secret, IEnumerable<SaslMechanism> mechanisms, bool hasCookie)
+    {
+        var address = http.Connection.RemoteIpAddress ?? IPAddress.None;
+        if (!_throttle.TryBegin(address))
+        {
+            throw new PageException(
+                StatusCodes.Status429TooManyRequests, "Too many sign-ins from this address have failed. Wait a minute.");
+        }
+
+        await _attempts.WaitAsync(http.RequestAborted);
+        try
+        {
+            foreach (var mechanism in secret.Length > 0 && user.Length + secret.Length <= MaxCredentialLength ? mechanisms : [])
+            {
+                var visitor = new Visitor(options, $"User:{user}", Authenticate, visitors.Slots) { HasCookie = hasCookie };
+                if (await IsAcceptedAsync(visitor))
+                {
+                    _throttle.OnSuccess(address);
+                    return visitor;
+                }
+
+                void Authenticate(ClientSecurity security) =>
+                    (security.Sasl, security.Username, security.Password, security.TokenProvider) = (mechanism, user, secret, () => secret);
+            }
+        }
+        finally
+        {
+            _attempts.Release();
+        }
+
+        throw new PageException(StatusCodes.Status401Unauthorized, "The cluster does not accept these credentials.");
+    }
+
+    private static async Task<bool> IsAcceptedAsync(Visitor visitor)
+    {
+        try
+        {
+            await visitor.Admin.Calls.GetBrokerIdsAsync(visitor.Admin.Calls.Begin(CancellationToken.None));
+            return true;
+        }
+        catch (BarnabasException error)
+        {
+            await visitor.DisposeAsync();
+            return error.Error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedSaslMechanism ? false
+                : throw new PageException(StatusCodes.Status502BadGateway, $"The cluster cannot be reached: {error.Message}");
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using Barnabas.Client;
+
+namespace Barnabas.WebConsole.Visitors;
+
+/// <summary>A principal that uses the console, with its own clients and cached results. Thread-safe.</summary>
+internal sealed class Visitor : IAsyncDisposable
+{
+    private static readonly TimeSpan ConnectionIdleTime = TimeSpan.FromSeconds(60);
+
+    private readonly ConsoleOptions _options;
+    private readonly Action<ClientSecurity>? _authenticate;
+    private readonly CancellationTokenSource _ended = new();
+    private readonly Lock _lock = new();
+    private Admin? _operator;
+    private long _lastActiveTimestamp;
+
+    /// <summary>Creates the clients, which connect on first use.</summary>
+    /// <param name="options">The settings of the console.</param>
+    /// <param name="principal">The name that pages show.</param>
+    /// <param name="authenticate">Sets the visitor's credentials; null for a visitor who does not sign in.</param>
+    /// <param name="nodeSlots">The limits that all visitors share.</param>
+    public Visitor(ConsoleOptions options, string principal, Action<ClientSecurity>? authenticate, StreamSlots nodeSlots)
+    {
+        (_options, Principal, _authenticate) = (options, principal, authenticate);
+        Slots = new StreamSlots(searches: 2, tails: 8, nodeSlots);
+        Cache = new ReadCache(options.Time);
+        Admin = CreateAdmin();
+        MarkActive();
+    }
+
+    public string Principal { get; }
+
+    /// <summary>Whether the visitor signed in with the form, and can sign out.</summary>
+    public bool HasCookie { get; init; }
+
+    /// <summary>The client for requests that a broker serves by itself.</summary>
+    public Admin Admin { get; }
+
+    /// <summary>
+    /// The client for changes, and for requests that wait for the controller. A broker responds to the requests of a connection in order,
+    /// so on <see cref="Admin"/> they would delay every page.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The visitor has signed out.</exception>
+    public Admin Operator
+    {
+        get
+        {
+            lock (_lock)
+            {
+                Ended.ThrowIfCancellationRequested();
+                return _operator ??= CreateAdmin();
+            }
+        }
+    }
+
+    public ReadCache Cache { get; }
+
+    public StreamSlots Slots { get; }
+
+    public ChangeOutcomes Outcomes { get; } = new();
+
+    /// <summary>Cancelled when the visitor signs out or expires.</summary>
+    public CancellationToken Ended => _ended.Token;
+
+    /// <summary>Whether the cluster has stopped accepting the credentials, so that the visitor must sign in again.</summary>
+    public bool IsRejected { get; private set; }
+
+    /// <summary>The time since the visitor's last action.</summary>
+    public TimeSpan IdleTime => _options.Time.GetElapsedTime(Volatile.Read(ref _lastActiveTimestamp));
+
+    public void MarkActive() => Volatile.Write(ref _lastActiveTimestamp, _options.Time.GetTimestamp());
+
+    public void MarkRejected() => IsRejected = _authenticate is not null;
+
+    /// <summary>Configures a client to act as this visitor.</summary>
+    public void Configure(ClientOptions client)
+    {
+        _options.ConfigureClient(client);
+        (client.ClientId, client.MaxConnectionIdleTime) = ("barnabas-console", ConnectionIdleTime);
+        _authenticate?.Invoke(client.Security);
+    }
+
+    /// <summary>Creates a producer for one change. It reports success only when all in-sync replicas have a record.</summary>
+    public Producer<byte[]?, byte[]?> CreateProducer()
+    {
+        var options = new ProducerOptions
+        {
+            Linger = TimeSpan.Zero, MaxBlockTime = _options.CallTimeout, DeliveryTimeout = _options.CallTimeout,
+            RequestTimeout = _options.CallTimeout / 2,
+        };
+        Configure(options);
+        return new Producer<byte[]?, byte[]?>(options);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ended.CancelAsync();
+        Admin? created;
+        lock (_lock)
+        {
+            created = _operator;
+        }
+
+        await Admin.DisposeAsync();
+        await (created?.DisposeAsync() ?? default);
+    }
+
+    private Admin CreateAdmin()
+    {
+        var options = new AdminOptions { CallTimeout = _options.CallTimeout };
+        Configure(options);
+        return new Admin(options);
+    }
+}
