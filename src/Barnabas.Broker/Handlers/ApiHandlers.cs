@@ -17,6 +17,7 @@ using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Broker.Handlers.Raft;
 using Barnabas.Broker.Handlers.Transactions;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Metrics.Statistics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster.LogManagement;
@@ -70,8 +71,10 @@ internal sealed record BrokerHandlerDependencies
     /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
     public required UnreachableLeaders LostLeaders { get; init; }
 
-    /// <summary>The per-topic traffic counters, or null if metrics are disabled.</summary>
-    public BrokerTraffic? Traffic { get; init; }
+    /// <summary>The per-topic traffic counters.</summary>
+    public required BrokerTraffic Traffic { get; init; }
+
+    public required BrokerStatistics Statistics { get; init; }
 
     /// <summary>Resolves the partitions in a request.</summary>
     public PartitionFinder Partitions => new(Replicas.Table, () => Admin.Image);
@@ -164,6 +167,7 @@ internal static class ApiHandlers
         Both(admin => new RemoveRaftVoterHandler(admin)),
         Controller(admin => new UpdateRaftVoterHandler(admin)),
         Both(admin => new UnregisterControllerHandler(admin)),
+        Broker(node => new DescribeStatisticsHandler(node.Statistics, node.Lookups)),
     ];
 
     /// <summary>Registers the handlers of the broker listeners. Must run before the first connection is accepted.</summary>

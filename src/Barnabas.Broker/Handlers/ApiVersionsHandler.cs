@@ -69,8 +69,14 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
             return;
         }
 
+        if (request.Connection.Activity.SoftwareName.Length == 0)
+        {
+            request.Connection.Activity.SetSoftware(message.ClientSoftwareName, message.ClientSoftwareVersion);
+        }
+
         var error = CheckClusterAndNode(message);
-        request.Complete(error == ErrorCode.None ? CreateResponse(request) : new ApiVersionsResponse { ErrorCode = error });
+        request.Complete(error == ErrorCode.None
+            ? CreateResponse(request, PrivateApis.AreRequested(message)) : new ApiVersionsResponse { ErrorCode = error });
     }
 
     // From version 5, a client sends the cluster and node that it expects. Its bootstrap connections send neither.
@@ -86,11 +92,12 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
             : ErrorCode.RebootstrapRequired;
     }
 
-    private ApiVersionsResponse CreateResponse(Request request)
+    private ApiVersionsResponse CreateResponse(Request request, bool listsPrivateApis)
     {
         var response = new ApiVersionsResponse
         {
-            ApiKeys = request.Connection.Listener.Handlers.Served.Select(ToVersion).ToList(),
+            ApiKeys = request.Connection.Listener.Handlers.Served
+                .Where(api => listsPrivateApis || !ApiTable.Get(api.Handler.Key).IsPrivate).Select(ToVersion).ToList(),
         };
         if (request.ApiVersion < 3)
         {

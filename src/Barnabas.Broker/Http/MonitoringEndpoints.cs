@@ -33,9 +33,6 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
     /// <summary>The bound address, with the actual port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
 
-    /// <summary>The per-topic traffic counters that handlers update.</summary>
-    public BrokerTraffic Traffic { get; } = new();
-
     /// <summary>Counts partition changes. The caller subscribes it to the metadata.</summary>
     public PartitionChanges Changes { get; }
 

@@ -5,15 +5,20 @@ using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Metrics;
 
-/// <summary>
-/// The client traffic of each topic since startup. Created only if the HTTP endpoint is enabled. Any thread may add; readers are serialized
-/// by a lock.
-/// </summary>
-internal sealed class BrokerTraffic
+/// <summary>The client traffic of each topic since counting was enabled. Any thread may add; readers are serialized by a lock.</summary>
+/// <param name="hasMetrics">Whether the HTTP endpoint is enabled, which needs all counters from the start.</param>
+internal sealed class BrokerTraffic(bool hasMetrics)
 {
     private readonly ConcurrentDictionary<Uuid, TopicTraffic> _topics = new();
     private readonly Lock _readLock = new();
     private TrafficSums _deletedTopicSums;
+    private volatile bool _isEnabled = hasMetrics;
+
+    /// <summary>Whether handlers count traffic. Without metrics, statistics enable it when they start.</summary>
+    public bool IsEnabled { get => _isEnabled; set => _isEnabled = value; }
+
+    /// <summary>Whether fetches without records are counted. Only metrics need that, and most fetched partitions are idle.</summary>
+    public bool CountsEmptyFetches { get; } = hasMetrics;
 
     /// <summary>Returns the counters of a replica's topic.</summary>
     public TopicTraffic GetTopic(Replica replica) => _topics.TryGetValue(replica.TopicId, out var topic) ? topic

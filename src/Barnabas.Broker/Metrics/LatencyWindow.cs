@@ -1,6 +1,6 @@
 namespace Barnabas.Broker.Metrics;
 
-/// <summary>A histogram of one API's latencies since the previous reading. Owned by the meter, which reads under its lock.</summary>
+/// <summary>A histogram of one API's latencies since the previous reading. Owned by one consumer of metrics.</summary>
 internal sealed class LatencyWindow
 {
     private readonly long[] _previous = new long[RequestCounters.LatencyBuckets];
@@ -35,5 +35,22 @@ internal sealed class LatencyWindow
         }
 
         return 0;
+    }
+
+    /// <summary>Returns a latency quantile in microseconds, interpolated within its bucket; NaN for an empty window.</summary>
+    public double EstimateQuantileUs(double quantile)
+    {
+        var rank = Count * quantile;
+        for (var i = 0; i < _window.Length; i++)
+        {
+            if (_window[i] > 0 && rank <= _window[i])
+            {
+                return RequestCounters.GetBucketUpperBoundUs(i) / 2.0 * (1 + (rank / _window[i]));
+            }
+
+            rank -= _window[i];
+        }
+
+        return double.NaN;
     }
 }

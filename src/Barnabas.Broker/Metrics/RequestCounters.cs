@@ -20,9 +20,12 @@ public sealed class RequestCounters
     /// <summary>The number of keys: the API keys and the two keys for fetches.</summary>
     internal const int KeyCount = FollowerFetchKey + 1;
 
+    /// <summary>The key of a histogram of consumer fetches without their wait for records. Metrics do not export it.</summary>
+    internal const int FetchWithoutWaitKey = KeyCount;
+
     private readonly long[] _requests = new long[KeyCount];
     private readonly long[] _latencyUs = new long[KeyCount];
-    private readonly long[] _byLatency = new long[KeyCount * LatencyBuckets];
+    private readonly long[] _byLatency = new long[(FetchWithoutWaitKey + 1) * LatencyBuckets];
     private long _bytesIn;
     private long _bytesOut;
 
@@ -51,12 +54,16 @@ public sealed class RequestCounters
     public static long GetBucketUpperBoundUs(int bucket) => 1L << bucket;
 
     /// <summary>Counts a request whose response has been sent or dropped. Only the owning loop may call it.</summary>
-    internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs, bool isFollowerFetch = false)
+    internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs, bool isFollowerFetch = false, long waitUs = 0)
     {
         CountLatency(ApiTable.GetIndex(key), latencyUs);
         if (key == ApiKey.Fetch)
         {
             CountLatency(isFollowerFetch ? FollowerFetchKey : ConsumerFetchKey, latencyUs);
+            if (!isFollowerFetch)
+            {
+                CountInBucket(FetchWithoutWaitKey, latencyUs - waitUs);
+            }
         }
 
         Volatile.Write(ref _bytesIn, _bytesIn + bytesIn);
@@ -65,9 +72,14 @@ public sealed class RequestCounters
 
     private void CountLatency(int api, long latencyUs)
     {
-        var bucket = Math.Min(64 - BitOperations.LeadingZeroCount((ulong)Math.Max(latencyUs, 0)), LatencyBuckets - 1);
         Volatile.Write(ref _requests[api], _requests[api] + 1);
         Volatile.Write(ref _latencyUs[api], _latencyUs[api] + latencyUs);
+        CountInBucket(api, latencyUs);
+    }
+
+    private void CountInBucket(int api, long latencyUs)
+    {
+        var bucket = Math.Min(64 - BitOperations.LeadingZeroCount((ulong)Math.Max(latencyUs, 0)), LatencyBuckets - 1);
         Volatile.Write(ref _byLatency[(api * LatencyBuckets) + bucket], _byLatency[(api * LatencyBuckets) + bucket] + 1);
     }
 }

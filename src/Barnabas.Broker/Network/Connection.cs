@@ -37,6 +37,7 @@ public sealed class Connection : ITransportEvents
         _socket = socket;
         Listener = listener;
         Id = id;
+        Activity = new ConnectionActivity(network.Loop.NowWallMs, network.Loop.NowUs);
         _frames = new FrameReader(network.Block, network.Admission, network.Limits.MaxRequestBytes);
         _replies = new ReplyQueue(network);
         _throttle = new ConnectionThrottle(network, this);
@@ -80,6 +81,9 @@ public sealed class Connection : ITransportEvents
 
     /// <summary>The SASL authentication state; null if the listener does not use SASL.</summary>
     internal SaslAuthenticator? Authenticator { get; }
+
+    /// <summary>The client's identity and recent traffic, for statistics.</summary>
+    internal ConnectionActivity Activity { get; }
 
     // Links in the loop's list of connections, which is ordered from least to most recently used.
     internal Connection? Older { get; set; }
@@ -432,6 +436,11 @@ public sealed class Connection : ITransportEvents
         var handler = Listener.Handlers.Find(header, out var isVersionServed);
         var request = _network.Rent();
         request.Begin(this, header, frame, Loop.NowUs);
+        if (Activity.ClientId is null)
+        {
+            Activity.SetClientId(request.ClientId);
+        }
+
         if (!isVersionServed)
         {
             request.FallBackToVersion0();

@@ -87,6 +87,7 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
         var throttleMs = request.WriteThrottleTime((int)Math.Min((throttleUs + 999) / 1000, _maxMuteMs));
         if (throttleMs > 0)
         {
+            connection.Activity.ThrottledMs += Math.Min(throttleMs, _maxMuteMs);
             Mute(Math.Min(throttleMs, _maxMuteMs) * 1000L);
         }
     }

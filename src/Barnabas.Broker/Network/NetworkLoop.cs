@@ -80,6 +80,16 @@ internal sealed class NetworkLoop
         }
     }
 
+    /// <summary>Calls an action for each connection. The action must not close or use the connection.</summary>
+    public void VisitConnections(Action<Connection> visit)
+    {
+        Loop.CheckOwned();
+        for (var connection = _oldest; connection is not null; connection = connection.Newer)
+        {
+            visit(connection);
+        }
+    }
+
     /// <summary>Marks a connection as the most recently used.</summary>
     public void Touch(Connection connection)
     {

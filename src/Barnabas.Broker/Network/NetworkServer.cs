@@ -160,6 +160,15 @@ public sealed class NetworkServer
         }
     }
 
+    /// <summary>Visits each connection on its loop, one loop after the other, and then calls <paramref name="done"/>.</summary>
+    internal void VisitConnections(Action<Connection> visit, Action done) => AsyncSteps.RunInSequence(
+        [.. _networkLoops.Select(network => new Action<Action>(next => network.Loop.Post(new ActionTask(() =>
+        {
+            network.VisitConnections(visit);
+            next();
+        }))))],
+        done);
+
     internal bool Admit(Listener listener, IPEndPoint remote)
     {
         if (!_counts.TryAdd(remote.Address))

@@ -54,6 +54,9 @@ internal sealed class NodeListeners
         Totals = _controller is null ? new NetworkTotals(_clients) : new NetworkTotals(_clients, _controller);
     }
 
+    /// <summary>The network of the broker listeners.</summary>
+    public NetworkServer Clients => _clients;
+
     /// <summary>The loops of the client connections.</summary>
     public Loop[] Loops { get; }
 

@@ -119,8 +119,11 @@ internal sealed class ReplyQueue(NetworkLoop network)
 
             nowUs = nowUs < 0 ? network.Loop.MeasureUs() : nowUs;
             var bytesOut = request.HasReply ? request.ReplyParts.TotalBytes : 0;
+            var bytesIn = request.FrameBytes + sizeof(int);
             network.Counters.Count(
-                request.ApiKey, request.FrameBytes + sizeof(int), bytesOut, nowUs - request.ReceivedUs, request.IsFollowerFetch);
+                request.ApiKey, bytesIn, bytesOut, nowUs - request.ReceivedUs, request.IsFollowerFetch,
+                request.ResumedUs - request.ReceivedUs);
+            request.Connection.Activity.Count(bytesIn, bytesOut, nowUs);
             _hasTruncated = request.HasReply && request.ReplyParts.IsTruncated;
             network.Return(RemoveFirst());
         }

@@ -87,6 +87,9 @@ public sealed class Request : LoopTask
     /// <summary>The monotonic time, in microseconds, at which the task that read the request started.</summary>
     public long ReceivedUs { get; private set; }
 
+    /// <summary>The monotonic time at which a fetch stopped waiting for records; otherwise <see cref="ReceivedUs"/>.</summary>
+    internal long ResumedUs { get; set; }
+
     /// <summary>Whether the connection has closed. Any thread may read it.</summary>
     public bool IsCancelled => ReferenceEquals(Volatile.Read(ref _cancelListener), CancelledMark);
 
@@ -326,7 +329,7 @@ public sealed class Request : LoopTask
         _lease = frame.Lease;
         _frameOffset = frame.Offset;
         _frameLength = frame.Length;
-        ReceivedUs = nowUs;
+        ReceivedUs = ResumedUs = nowUs;
         IsVersionServed = true;
         IsDone = false;
         IsApplied = false;

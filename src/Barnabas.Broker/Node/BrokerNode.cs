@@ -87,6 +87,9 @@ public sealed class BrokerNode : IAsyncDisposable
 
     public string ClusterId => _core!.Metadata.ClusterId;
 
+    /// <summary>Whether the broker counts the traffic of its topics, for metrics or statistics.</summary>
+    internal bool CountsTraffic => _core!.Broker?.Statistics.Sources.Traffic.IsEnabled == true;
+
     /// <summary>Completes with the cause when the node has a fatal failure.</summary>
     public Task<Exception> Failed => _failed.Task;
 
@@ -194,7 +197,7 @@ public sealed class BrokerNode : IAsyncDisposable
         _http = MonitoringEndpoints.Open(_options.Config, core.Network.Loops, _options.Log);
         await RunAsync(core.Join).ConfigureAwait(false);
         core.Load();
-        await RunAsync(done => core.Start(done, _http?.Traffic, _http?.Changes)).ConfigureAwait(false);
+        await RunAsync(done => core.Start(done, _http?.Changes)).ConfigureAwait(false);
         if (core.Failure is { } failure)
         {
             throw failure;
@@ -235,8 +238,8 @@ public sealed class BrokerNode : IAsyncDisposable
         Authorities = core.Authorities,
         Broker = core.Broker is { } broker
             ? new BrokerMetricsDependencies(
-                broker.Logs.Replicas.Table, broker.Logs.Directories, broker.Coordinators.Groups, http.Traffic,
-                new RemoteLeaders(broker.MetricsConnections))
+                broker.Logs.Replicas.Table, broker.Logs.Directories, broker.Coordinators.Groups, broker.Statistics.Sources.Traffic,
+                broker.Statistics.Sources.Leaders)
             {
                 CountRecovering = () => broker.Logs.RecoveringCount, Journals = broker.Logs.Journals,
             }

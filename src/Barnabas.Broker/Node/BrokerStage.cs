@@ -8,6 +8,8 @@ using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Metrics.Lag;
+using Barnabas.Broker.Metrics.Statistics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Quotas;
@@ -31,12 +33,14 @@ internal sealed class BrokerStage
     private readonly BrokerSchedules _schedules;
     private readonly ColdReads _coldReads;
 
+    /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
+    private readonly BrokerConnections _metricsConnections;
+
     /// <summary>
     /// Creates the components without opening a log, so that the coordinators and replication are subscribed before the first replica
     /// appears.
     /// </summary>
-    public BrokerStage(
-        NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure, BrokerTraffic? traffic)
+    public BrokerStage(NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure)
     {
         var (config, lifecycle) = (metadata.Config, metadata.Lifecycle);
         var (threads, clock, random) = (dependencies.Threads, dependencies.Clock, dependencies.Randomness);
@@ -59,7 +63,7 @@ internal sealed class BrokerStage
         var peers = CreatePeers("coordinator-requests", $"broker-{config.NodeId}-coordinators", random.Split());
         _dependencies = new BrokerStageDependencies(
             config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, dependencies.Log,
-            traffic)
+            new BrokerTraffic(hasMetrics: config.HttpListen is not null))
         {
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = () => lifecycle.HasValidSession,
@@ -67,8 +71,11 @@ internal sealed class BrokerStage
             Brokers = new BrokerConnections(peers, FindAddress),
         };
         _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
-        MetricsConnections = new BrokerConnections(peers, FindAddress);
+        _metricsConnections = new BrokerConnections(peers, FindAddress);
         Coordinators = new BrokerCoordinators(_dependencies);
+        Statistics = new BrokerStatistics(new StatisticsSources(
+            network.Listeners.Clients, Logs.Replicas.Table, Coordinators.Groups, _dependencies.Traffic,
+            new RemoteLeaders(_metricsConnections), threads.Background, clock, dependencies.Log));
         _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
         Logs.Replicas.Changed += _replication.OnReplica;
         var releaseRandom = random.Split();
@@ -82,8 +89,7 @@ internal sealed class BrokerStage
 
     public BrokerCoordinators Coordinators { get; }
 
-    /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
-    public BrokerConnections MetricsConnections { get; }
+    public BrokerStatistics Statistics { get; }
 
     /// <summary>Opens the logs of the partitions in the current metadata image, and applies all later metadata changes to them.</summary>
     public void OpenLogs(IMetadataSubscriber? watcher, Action done)
@@ -145,6 +151,7 @@ internal sealed class BrokerStage
             Lookups = CreateBackgroundLoops("lookups", 1)[0],
             Clock = _dependencies.Clock,
             Traffic = _dependencies.Traffic,
+            Statistics = Statistics,
             IsrProposals = _replication.IsrProposals,
             LeaderThrottle = _replication.LeaderThrottle,
             LostLeaders = _replication.LostLeaders,
@@ -169,7 +176,8 @@ internal sealed class BrokerStage
         Coordinators.Stop();
         _schedules.Stop();
         _dependencies.Brokers.Close();
-        MetricsConnections.Close();
+        Statistics.Stop();
+        _metricsConnections.Close();
     }
 
     /// <summary>Stops replication and closes the logs. <paramref name="closed"/> receives the directories that closed cleanly.</summary>

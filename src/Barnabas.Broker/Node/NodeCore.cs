@@ -3,7 +3,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership.Bootstrap;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;
@@ -132,9 +131,8 @@ internal sealed class NodeCore
     /// Runs the startup steps that follow <see cref="Load"/>. Whether or not they succeed, the node must be stopped later.
     /// </summary>
     /// <param name="ended">Called when the listeners accept clients, or when the node has a <see cref="Failure"/>.</param>
-    /// <param name="traffic">Where handlers count traffic per topic; null if metrics are not served.</param>
     /// <param name="watcher">Receives every metadata change from the time at which the logs are opened.</param>
-    public void Start(Action ended, BrokerTraffic? traffic = null, IMetadataSubscriber? watcher = null)
+    public void Start(Action ended, IMetadataSubscriber? watcher = null)
     {
         var (metadata, checks) = (Metadata, Metadata.DirectoryChecks);
         Action<Action>[] steps;
@@ -165,7 +163,7 @@ internal sealed class NodeCore
 
         void OpenLogs(Action done)
         {
-            var broker = new BrokerStage(_dependencies, _network, metadata, _failure, traffic);
+            var broker = new BrokerStage(_dependencies, _network, metadata, _failure);
             Volatile.Write(ref _broker, broker);
             broker.OpenLogs(watcher, done);
         }
@@ -231,6 +229,11 @@ internal sealed class NodeCore
         _broker!.RegisterHandlers(Network.BrokerApis);
         _dependencies.Opening(this);
         Network.Open();
+        if (_config.HasConsole)
+        {
+            _broker.Statistics.Start();
+        }
+
         _isOpen = true;
         done();
     }

@@ -210,7 +210,7 @@ internal sealed class PeerConnection : ITransportEvents
     {
         _state = ConnectionState.Handshaking;
         _frames = new FrameReader(_shared.Block, _shared.Admission, _shared.MaxResponseBytes);
-        var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" };
+        var request = PrivateApis.Request(new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" });
         Write(new PeerCall<ApiVersionsResponse>(request, OnApiVersionsResponse) { Version = ApiVersionsVersion });
         Flush();
     }

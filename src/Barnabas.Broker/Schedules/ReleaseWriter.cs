@@ -80,7 +80,11 @@ internal sealed class ReleaseWriter(int nodeId, ReplicaTable replicas, BrokerCon
         protected override void OnAcknowledged()
         {
             var error = _part.Error;
-            _traffic?.GetTopic(_part.Replica!).RecordProduce(_part.Header.RecordCount, _part.Batch.Length, error);
+            if (_traffic is { IsEnabled: true })
+            {
+                _traffic.GetTopic(_part.Replica!).RecordProduce(_part.Header.RecordCount, _part.Batch.Length, error);
+            }
+
             _part.Reset();
             _done(error);
         }

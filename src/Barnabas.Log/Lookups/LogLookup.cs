@@ -10,6 +10,16 @@ namespace Barnabas.Log.Lookups;
 /// <summary>A record's offset, timestamp and leader epoch. Unknown values are -1.</summary>
 public readonly record struct TimestampedOffset(long Offset, long TimestampMs, int LeaderEpoch);
 
+/// <summary>The first data record that a consumer has not read.</summary>
+/// <param name="Offset">The record's offset. If there is no record, the offset before which there is none.</param>
+/// <param name="Exists">Whether there is such a record.</param>
+/// <param name="TimestampMs">The write time of the record's batch, or -1 if it has none.</param>
+public readonly record struct UnreadRecord(long Offset, bool Exists, long TimestampMs)
+{
+    /// <summary>Returns the result for a consumer that has read all data records before an offset.</summary>
+    public static UnreadRecord NoneBefore(long offset) => new(offset, Exists: false, -1);
+}
+
 /// <summary>
 /// Offset lookups on a published view. They may read and decompress batches, so run them on a background thread. Stateless. Disk failures
 /// throw <see cref="IOException"/>.
@@ -18,6 +28,7 @@ public static class LogLookup
 {
     private const int MaxRecordsBytes = 1 << 28;
     private const int ScanBytes = 4096;
+    private const int MaxSkippedBatches = 100_000;
 
     /// <summary>Returns the log start offset, and its epoch if known.</summary>
     public static TimestampedOffset Earliest(LogView view) =>
@@ -63,25 +74,29 @@ public static class LogLookup
     }
 
     /// <summary>
-    /// Returns the write time of the first data batch at or after an offset. Returns null if there is no such batch below the high
-    /// watermark, or it has no timestamp.
+    /// Returns the first data record from an offset up to the high watermark, skipping transaction markers and aborted records. Returns
+    /// null if a segment was deleted meanwhile, or after skipping 100,000 batches.
     /// </summary>
-    public static long? TimestampAt(LogView view, long offset)
+    public static UnreadRecord? FindUnread(LogView view, long offset)
     {
-        for (var index = view.FindSegmentIndex(offset); index < view.Segments.Length; index++)
+        offset = Math.Max(offset, view.LogStartOffset);
+        var budget = MaxSkippedBatches;
+        for (var index = view.FindSegmentIndex(offset); offset < view.HighWatermark && index < view.Segments.Length; index++)
         {
             var segment = view.Segments[index];
             if (!segment.Lease.TryRetain())
             {
-                return null; // The segment was deleted after the view was published.
+                return null;
             }
 
             try
             {
-                if (FindFirstDataBatch(segment, view.GetEndPosition(index), offset) is { } batch)
+                if (FindFirstDataBatch(view, index, offset, ref budget) is { } batch)
                 {
                     var written = batch.Magic == RecordBatchHeader.MagicV2 ? GetWriteTime(batch.Header) : batch.MaxTimestamp;
-                    return batch.BaseOffset < view.HighWatermark && written >= 0 ? written : null;
+                    return batch.BaseOffset < view.HighWatermark
+                        ? new UnreadRecord(Math.Max(offset, batch.BaseOffset), Exists: true, written)
+                        : UnreadRecord.NoneBefore(view.HighWatermark);
                 }
             }
             finally
@@ -90,7 +105,7 @@ public static class LogLookup
             }
         }
 
-        return null;
+        return budget < 0 ? null : UnreadRecord.NoneBefore(view.HighWatermark);
     }
 
     /// <summary>
@@ -100,13 +115,14 @@ public static class LogLookup
     public static long GetWriteTime(in RecordBatchHeader header) =>
         !header.HasDeleteHorizon && header.TimestampType == TimestampType.CreateTime ? header.BaseTimestamp : header.MaxTimestamp;
 
-    private static StoredBatch? FindFirstDataBatch(Segment segment, int end, long offset)
+    private static StoredBatch? FindFirstDataBatch(LogView view, int index, long offset, ref int budget)
     {
+        var (segment, end) = (view.Segments[index], view.GetEndPosition(index));
         Span<byte> buffer = stackalloc byte[ScanBytes];
         var scan = segment.Scan(segment.FindPosition(offset, end, mayRead: true), end, buffer);
-        while (scan.MoveNext(out var batch))
+        while (--budget >= 0 && scan.MoveNext(out var batch))
         {
-            if (batch.LastOffset >= offset && !batch.IsControl)
+            if (batch.LastOffset >= offset && (batch.Magic != RecordBatchHeader.MagicV2 || HasData(view, batch.Header)))
             {
                 return batch;
             }
@@ -114,6 +130,10 @@ public static class LogLookup
 
         return null;
     }
+
+    private static bool HasData(LogView view, RecordBatchHeader header) => !header.IsControl && header.RecordCount > 0
+        && !(header.IsTransactional && view.GetAbortedTransactions(header.BaseOffset, header.NextOffset).Any(aborted =>
+            aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.BaseOffset && header.BaseOffset < aborted.LastOffset));
 
     // The active segment has grown past the view, so the view's largest timestamp must be found by scanning its batches.
     private static TimestampedOffset? FindMaxTimestampInView(LogView view)

@@ -22,7 +22,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// <param name="onFollowerCaughtUp">Called in a shard's turn when a follower outside the ISR may have caught up.</param>
 /// <param name="selectsPreferredReplica">Whether consumers are redirected to a replica in their rack.</param>
 /// <param name="leaderThrottle">Throttles the data sent to followers, or null for no limit.</param>
-/// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
+/// <param name="traffic">The per-topic traffic counters, or null to count nothing.</param>
 internal sealed class FetchHandler(
     PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, int maxResponseBytes, Action<Replica> onFollowerCaughtUp,
     bool selectsPreferredReplica = false, ReplicationThrottle? leaderThrottle = null, BrokerTraffic? traffic = null)

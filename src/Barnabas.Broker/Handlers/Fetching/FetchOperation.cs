@@ -259,6 +259,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
 
     private void End()
     {
+        _request.ResumedUs = _request.Loop.NowUs;
         _request.Unpark();
         Unpark();
         Respond();
@@ -312,7 +313,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
             return;
         }
 
-        if (_traffic is { } traffic)
+        if (_traffic is { IsEnabled: true } traffic)
         {
             _reads.RecordTraffic(traffic);
         }

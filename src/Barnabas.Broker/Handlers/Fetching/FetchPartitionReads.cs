@@ -190,9 +190,11 @@ internal sealed class FetchPartitionReads
     {
         for (var i = 0; i < Count; i++)
         {
-            if (_requested[i].Replica is { } replica)
+            // As in Kafka, the bytes of replication are not client traffic.
+            var bytes = IsFromReplica ? 0 : _reads[i].RecordBytes;
+            if ((bytes > 0 || traffic.CountsEmptyFetches) && _requested[i].Replica is { } replica)
             {
-                traffic.GetTopic(replica).RecordFetch(_reads[i].RecordBytes, _reads[i].Error);
+                traffic.GetTopic(replica).RecordFetch(bytes, _reads[i].Error);
             }
         }
     }

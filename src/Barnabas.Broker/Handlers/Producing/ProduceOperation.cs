@@ -166,7 +166,7 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             return;
         }
 
-        if (traffic is not null)
+        if (traffic is { IsEnabled: true })
         {
             RecordTraffic(traffic);
         }

@@ -1,8 +1,5 @@
 using System.Globalization;
-using Barnabas.Broker.Coordinators;
-using Barnabas.Cluster.Groups.Admin;
-using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Partitions;
+using Barnabas.Broker.Metrics.Lag;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
@@ -21,47 +18,19 @@ internal sealed record GroupSamples(
     IReadOnlyList<(MetricLabels Labels, int Count)> Members, IReadOnlyList<GroupSample> Partitions, IReadOnlyList<GroupSample> Topics,
     IReadOnlyList<GroupSample> Groups);
 
-/// <summary>
-/// Collects committed offsets from each local coordinator in turn, and computes their lag. Owned by the scrapes, which are serialized.
-/// </summary>
-internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeaders leaders, RecordTimes times, string clusterId)
+/// <summary>Converts the lag of groups to samples with Kafka's numbers, which count transaction markers. Immutable.</summary>
+internal sealed class GroupSampleFactory(string clusterId)
 {
-    /// <summary>Limits the wait for coordinators, so that a hung disk does not block all other metrics.</summary>
-    private static readonly TimeSpan CoordinatorTimeout = TimeSpan.FromSeconds(2);
-
-    /// <summary>Reads the groups that this broker coordinates, with all their partitions, whichever broker leads them.</summary>
-    public async Task<GroupSamples> ReadAsync(IReadOnlyList<PartitionSample> partitions, TopicsImage topics)
+    public GroupSamples Create(List<GroupLag> groups)
     {
-        var groups = new List<GroupPositions>();
-        using var timeout = new CancellationTokenSource(CoordinatorTimeout);
-        foreach (var replica in coordinators.GetLeaderReplicas())
-        {
-            groups.AddRange(await ListPositionsAsync(replica, timeout.Token).ConfigureAwait(false));
-        }
-
-        bool Exists(GroupPosition position) => position.Offset >= 0 && topics.Find(position.Topic)?.Find(position.Partition) is not null;
-        var local = partitions.ToDictionary(p => (p.Replica.Partition.Topic, p.Replica.Partition.Partition));
-        var highWatermarks = await leaders.GetHighWatermarksAsync(groups.SelectMany(group => group.Positions).Where(Exists)
-            .Select(position => (position.Topic, position.Partition)).Distinct()
-            .Where(key => local.GetValueOrDefault(key)?.State.IsLeader != true)
-            .Select(key => new RemotePartition(topics.Find(key.Topic)!, key.Partition))).ConfigureAwait(false);
-
         var (partitionSamples, topicSamples, groupSamples) = (new List<GroupSample>(), new List<GroupSample>(), new List<GroupSample>());
-        times.Begin();
         foreach (var group in groups)
         {
             var firstTopic = topicSamples.Count;
-            foreach (var positions in group.Positions.Where(Exists).GroupBy(position => position.Topic))
+            foreach (var positions in group.Partitions.GroupBy(position => position.Partition.Topic.Name))
             {
                 var firstPartition = partitionSamples.Count;
-                foreach (var position in positions)
-                {
-                    var key = (position.Topic, position.Partition);
-                    partitionSamples.Add(
-                        await SampleAsync(group.GroupId, position, topics.Find(position.Topic)!, local.GetValueOrDefault(key),
-                        highWatermarks.TryGetValue(key, out var highWatermark) ? highWatermark : null).ConfigureAwait(false));
-                }
-
+                partitionSamples.AddRange(positions.Select(position => CreateSample(group.GroupId, position)));
                 AddSum(topicSamples, partitionSamples[firstPartition..], [("topic", positions.Key)], group.GroupId);
             }
 
@@ -72,31 +41,14 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeade
         return new GroupSamples(members, partitionSamples, topicSamples, groupSamples);
     }
 
-    private static async Task<IReadOnlyList<GroupPositions>> ListPositionsAsync(Replica replica, CancellationToken cancellationToken)
-    {
-        var response = new TaskCompletionSource<IReadOnlyList<GroupPositions>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        GroupCoordinators.Submit(replica, new ListPositionsOperation(groups => response.TrySetResult(groups)), submitted: null);
-        try
-        {
-            return await response.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            return [];
-        }
-    }
-
     // If the leader did not respond, the high watermark of a follower on this broker is a close approximation.
-    private async ValueTask<GroupSample> SampleAsync(
-        string group, GroupPosition position, TopicImage topic, PartitionSample? local, long? leaderHighWatermark)
+    private GroupSample CreateSample(string group, PartitionLag position)
     {
-        var lag = (leaderHighWatermark ?? local?.View.HighWatermark) is { } end ? Math.Max(0, end - position.Offset) : double.NaN;
-        var seconds = lag is 0 or double.NaN ? lag
-            : local?.View.HighWatermark > position.Offset ? await times.GetAgeSecondsAsync(local, position.Offset).ConfigureAwait(false)
-            : await times.GetAgeSecondsAsync(new RemotePartition(topic, position.Partition), position.Offset).ConfigureAwait(false);
-        var (labels, lagExporterLabels) = CreateLabels(
-            group, ("topic", position.Topic), ("partition", position.Partition.ToString(CultureInfo.InvariantCulture)));
-        return new GroupSample(labels, lagExporterLabels, position.Offset, lag, seconds, lag);
+        var lag = position.Bounds is { } bounds ? Math.Max(0, bounds.HighWatermark - position.Committed) : double.NaN;
+        var (topic, index) = position.Partition.Key;
+        var (labels, lagExporterLabels) =
+            CreateLabels(group, ("topic", topic), ("partition", index.ToString(CultureInfo.InvariantCulture)));
+        return new GroupSample(labels, lagExporterLabels, position.Committed, lag, position.AgeSeconds, lag);
     }
 
     private void AddSum(List<GroupSample> sums, List<GroupSample> samples, ReadOnlySpan<(string Name, string Value)> scope, string group)

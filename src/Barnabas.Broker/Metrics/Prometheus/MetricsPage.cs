@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.LogManagement.FileCaching;
+using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Quotas;
@@ -59,9 +60,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private readonly RequestFamilies _requests = new(dependencies.Network, dependencies.Loops);
     private readonly QuotaFamilies _quotas = new(dependencies.Quotas);
     private readonly GroupLagReader? _groups =
-        dependencies.Broker is { } broker
-            ? new GroupLagReader(broker.Groups, broker.Leaders, new RecordTimes(dependencies.Clock, broker.Leaders), dependencies.ClusterId)
-            : null;
+        dependencies.Broker is { } broker ? new GroupLagReader(broker.Groups, broker.Replicas, broker.Leaders, dependencies.Clock) : null;
 
     /// <summary>
     /// Returns the text in chunks, each valid until the next is requested, so that memory use is bounded by the largest family.
@@ -79,7 +78,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             _quotas.Write(text, dependencies.Clock.MonotonicUs);
             if (_groups is not null)
             {
-                groups = await _groups.ReadAsync(partitions, image.Topics).ConfigureAwait(false);
+                groups = new GroupSampleFactory(dependencies.ClusterId).Create(await _groups.ReadAsync().ConfigureAwait(false));
             }
         }
         finally

@@ -28,6 +28,7 @@ internal static class ApiRules
         [ApiKey.Produce] = ApiRule.Unrestricted,
         [ApiKey.Fetch] = InterNode<FetchRequest>(error => new FetchResponse { ErrorCode = error }),
 
+        [ApiKey.DescribeStatistics] = ApiRule.Create<DescribeStatisticsRequest>(ClusterRules.DescribeStatistics),
         [ApiKey.Metadata] = ApiRule.Create<MetadataRequest>(TopicRules.Metadata),
         [ApiKey.DescribeTopicPartitions] = ApiRule.Create<DescribeTopicPartitionsRequest>(TopicRules.DescribePartitions),
         [ApiKey.ListOffsets] = ApiRule.Create<ListOffsetsRequest>(TopicRules.ListOffsets),

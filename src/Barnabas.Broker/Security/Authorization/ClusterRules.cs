@@ -8,6 +8,24 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <summary>The authorization rules and error responses for cluster-wide requests. Stateless.</summary>
 internal static class ClusterRules
 {
+    /// <summary>A history needs Describe on its subject. The handler filters summaries and connections.</summary>
+    public static RequestAuthorization DescribeStatistics(Permissions permissions, DescribeStatisticsRequest request)
+    {
+        var error = (StatisticsKind)request.Kind switch
+        {
+            StatisticsKind.NodeHistory when !permissions.Authorize(AclOperationCode.Describe) => ErrorCode.ClusterAuthorizationFailed,
+            StatisticsKind.TopicHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, request.Name) =>
+                ErrorCode.TopicAuthorizationFailed,
+            StatisticsKind.GroupHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.Name) =>
+                ErrorCode.GroupAuthorizationFailed,
+            StatisticsKind.UnreadRecords when !permissions.Authorize(AclOperationCode.ClusterAction) =>
+                ErrorCode.ClusterAuthorizationFailed,
+            _ => ErrorCode.None,
+        };
+        return error == ErrorCode.None
+            ? RequestAuthorization.Allowed : RequestAuthorization.Denied(new DescribeStatisticsResponse { ErrorCode = error });
+    }
+
     /// <summary>Any principal may describe the brokers. Describing the controllers requires Alter on the cluster.</summary>
     public static RequestAuthorization Describe(Permissions permissions, DescribeClusterRequest request) =>
         permissions.IsController && !permissions.Authorize(AclOperationCode.Alter)

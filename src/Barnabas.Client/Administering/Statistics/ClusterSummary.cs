@@ -8,9 +8,12 @@ namespace Barnabas.Client.Administering.Statistics;
 internal sealed record ClusterSummary(
     IReadOnlyDictionary<string, TopicRates> Topics, IReadOnlyDictionary<string, GroupLagSummary> Groups, TimeSpan? Age, Coverage Coverage)
 {
-    /// <summary>Returns the rates of a topic, or null if they are unknown because one of its leaders is missing.</summary>
+    /// <summary>The brokers that returned rates. A broker without a console has none immediately after its first request.</summary>
+    public IReadOnlyList<int> NodesWithRates { get; init; } = [];
+
+    /// <summary>Returns the rates of a topic, or null if they are unknown for one of its leaders. A leader of -1 is ignored.</summary>
     public TopicRates? GetRates(string topic, IEnumerable<int> leaders) =>
-        Coverage.Responded.Count > 0 && (Coverage.IsComplete || leaders.All(Coverage.Responded.Contains))
+        NodesWithRates.Count > 0 && leaders.All(leader => leader < 0 || NodesWithRates.Contains(leader))
             ? Topics.GetValueOrDefault(topic) : null;
 }
 

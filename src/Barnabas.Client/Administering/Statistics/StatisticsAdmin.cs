@@ -73,7 +73,10 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         }
 
         TimeSpan? age = responses.Count == 0 ? null : TimeSpan.FromMilliseconds(responses.Values.Max(response => response.AgeMs));
-        return new ClusterSummary(topics, groups, age, coverage);
+        return new ClusterSummary(topics, groups, age, coverage)
+        {
+            NodesWithRates = [.. responses.Where(node => node.Value.HasRates).Select(node => node.Key)],
+        };
     }
 
     /// <summary>Returns the connections to all brokers.</summary>

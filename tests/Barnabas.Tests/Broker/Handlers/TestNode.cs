@@ -121,6 +121,9 @@ internal sealed class TestNode : IAsyncDisposable
 
     public bool IsUp => _node is not null;
 
+    /// <inheritdoc cref="BrokerNode.CountsTraffic"/>
+    public bool CountsTraffic => _node!.CountsTraffic;
+
     /// <summary>The port of the first broker listener.</summary>
     public int Port => _node!.ClientAddresses[0].Port;
 

@@ -19,7 +19,8 @@ public sealed class ClusterLagTests
     {
         var (controllerPort, httpPort) = (Ports.Take(), Ports.Take());
         await using var first = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
-            $"barnabas.http.listen={httpPort}", "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1");
+            $"barnabas.http.listen={httpPort}", "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
+            "transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1");
         first.OpensController = true;
         await first.Start();
         using var coordinator = first.Connect();
@@ -75,7 +76,22 @@ public sealed class ClusterLagTests
         coordinator.Call<OffsetCommitResponse>(commit, 9);
         Polling.Until(() => (int?)Sample("group_lag_seconds", Remote) / 3600 == 1);
 
+        // Kafka counts a transaction marker as lag, but it has no age.
+        await using var producer = new Client.Producer<string, string>(
+            new Client.ProducerOptions { BootstrapServers = $"127.0.0.1:{first.Port}", TransactionalId = "x" });
+        await using (var transaction = await producer.BeginTransactionAsync())
+        {
+            await producer.SendAsync(new Client.ProduceRecord<string, string>("t", "k", "v") { Partition = 1 });
+            await producer.SendAsync(new Client.ProduceRecord<string, string>("t", "k", "v") { Partition = 0 });
+            await transaction.CommitAsync();
+        }
+
+        commit.Topics[0].Partitions.ForEach(partition => partition.CommittedOffset = 6);
+        coordinator.Call<OffsetCommitResponse>(commit, 9);
+        Polling.Until(() => Sample("lag_sum", "topic=\"t\"") == 2);
+        Polling.Until(() => Sample("group_lag_seconds", Remote) == 0 && Sample("group_lag_seconds", "partition=\"0\"") == 0);
+
         await second.Stop();
-        Assert.Equal((3, null, 4), (Sample("current_offset", Remote), Sample("lag", Remote), Sample("lag_sum", "topic=\"t\"")));
+        Assert.Equal((6, null, 1), (Sample("current_offset", Remote), Sample("lag", Remote), Sample("lag_sum", "topic=\"t\"")));
     }
 }

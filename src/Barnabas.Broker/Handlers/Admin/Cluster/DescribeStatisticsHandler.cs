@@ -1,0 +1,70 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Metrics.Lag;
+using Barnabas.Broker.Metrics.Statistics;
+using Barnabas.Broker.Network;
+using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Admin.Cluster;
+
+/// <summary>Returns this broker's history, rates, lag or connections to the console, or unread records to another broker.</summary>
+/// <param name="statistics">The broker's statistics.</param>
+/// <param name="lookups">A loop that may block.</param>
+internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Loop lookups)
+    : MessageHandler<DescribeStatisticsRequest>(ApiKey.DescribeStatistics)
+{
+    private const int MaxPoints = 1000, MaxStepMs = 3_600_000;
+
+    /// <summary>The time after which the remaining unread records are reported as unknown, so that other lookups can run.</summary>
+    private const long MaxLookupUs = 250_000;
+
+    /// <inheritdoc/>
+    protected override void Handle(Request request, DescribeStatisticsRequest message)
+    {
+        void Respond(DescribeStatisticsResponse response)
+        {
+            response.Brokers = [.. statistics.Sources.Image.Brokers.Values.Select(broker => broker.Id)];
+            request.Complete(response);
+        }
+
+        switch ((StatisticsKind)message.Kind)
+        {
+            case StatisticsKind.NodeHistory or StatisticsKind.TopicHistory or StatisticsKind.GroupHistory when HasValidGrid(message):
+                statistics.Post(queries => Respond(queries.GetHistory(message, request.Permissions)));
+                break;
+            case StatisticsKind.Summary:
+                statistics.Post(queries => queries.GetSummary(request.Permissions, Respond));
+                break;
+            case StatisticsKind.Connections:
+                var seesAll = request.Permissions?.IsAllowed(AclOperationCode.Describe) != false;
+                new ConnectionListing(seesAll ? null : request.Connection).Start(statistics.Sources.Network, Respond);
+                break;
+            case StatisticsKind.UnreadRecords when message.Positions.Count <= RemoteLeaders.MaxPositions:
+                request.ExemptIfBroker();
+                lookups.Post(new ActionTask(() => request.Complete(FindUnread(message))));
+                break;
+            default:
+                request.Complete(new DescribeStatisticsResponse { ErrorCode = ErrorCode.InvalidRequest });
+                break;
+        }
+    }
+
+    private static bool HasValidGrid(DescribeStatisticsRequest message) =>
+        message is { PointCount: > 0 and <= MaxPoints, StepMs: >= Series.LiveStepMs and <= MaxStepMs, EndMs: > 0 and < long.MaxValue / 2 };
+
+    private DescribeStatisticsResponse FindUnread(DescribeStatisticsRequest message)
+    {
+        var endUs = lookups.MeasureUs() + MaxLookupUs;
+        return new DescribeStatisticsResponse
+        {
+            Unread = message.Positions.ConvertAll(position => lookups.MeasureUs() < endUs
+                && RecordTimes.TryRead(statistics.Sources.Replicas.Find(position.TopicId, position.Partition), position.Offset) is { } found
+                    ? new DescribeStatisticsResponse.UnreadRecord
+                    {
+                        Offset = found.Offset, Exists = found.Exists, TimestampMs = found.TimestampMs,
+                    }
+                    : new DescribeStatisticsResponse.UnreadRecord { Offset = -1 }),
+        };
+    }
+}

@@ -1,0 +1,81 @@
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Coordinators;
+using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Groups.Admin;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.StateMachines;
+
+namespace Barnabas.Broker.Metrics.Lag;
+
+/// <summary>
+/// Collects committed offsets from each local coordinator in turn, and then the offsets and unread records of their partitions, whichever
+/// broker leads them. It may block on the disk. Owned by one consumer of lag, whose readings are serialized.
+/// </summary>
+internal sealed class GroupLagReader(GroupCoordinators coordinators, ReplicaTable replicas, RemoteLeaders leaders, IClock clock)
+{
+    /// <summary>Limits the wait for coordinators, so that a hung disk does not block all other metrics.</summary>
+    private static readonly TimeSpan CoordinatorTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly RecordTimes _times = new(clock, replicas, leaders);
+
+    /// <summary>Reads the groups that this broker coordinates: all of them, or only those in <paramref name="ids"/>.</summary>
+    public async Task<List<GroupLag>> ReadAsync(IReadOnlyCollection<string>? ids = null)
+    {
+        var topics = coordinators.Image.Topics;
+        var count = topics.Find(GroupPartition.Topic)?.Partitions.Length ?? 1;
+        var groups = new List<GroupLag>();
+        using var timeout = new CancellationTokenSource(CoordinatorTimeout);
+        foreach (var replica in coordinators.GetLeaderReplicas())
+        {
+            if (ids?.Any(id => CoordinatorPartition.GetPartition(id, count) == replica.Partition.Partition) != false)
+            {
+                var listed = await ListPositionsAsync(replica, timeout.Token).ConfigureAwait(false);
+                groups.AddRange(listed.Where(group => ids?.Contains(group.GroupId) != false).Select(group => ToLag(group, topics)));
+            }
+        }
+
+        var positions = groups.SelectMany(group => group.Partitions).ToList();
+        var remote = await leaders.GetBoundsAsync(positions.Select(position => position.Partition).DistinctBy(partition => partition.Key)
+            .Where(partition => FindReplica(partition)?.State.IsLeader != true)).ConfigureAwait(false);
+        foreach (var position in positions)
+        {
+            position.Bounds = remote.TryGetValue(position.Partition.Key, out var bounds) ? bounds
+                : FindReplica(position.Partition) is { } local ? LogBounds.From(local.View, local.State.IsLeader) : null;
+        }
+
+        await _times.FindUnreadAsync(positions).ConfigureAwait(false);
+        return groups;
+    }
+
+    private static GroupLag ToLag(GroupPositions group, TopicsImage topics)
+    {
+        var partitions = new List<PartitionLag>(group.Positions.Count);
+        foreach (var position in group.Positions)
+        {
+            if (position.Offset >= 0 && topics.Find(position.Topic) is { } topic && topic.Find(position.Partition) is not null)
+            {
+                partitions.Add(new PartitionLag(new ConsumedPartition(topic, position.Partition), position.Offset));
+            }
+        }
+
+        return new GroupLag(group.GroupId, group.MemberCount, partitions);
+    }
+
+    private static async Task<IReadOnlyList<GroupPositions>> ListPositionsAsync(Replica replica, CancellationToken cancellationToken)
+    {
+        var response = new TaskCompletionSource<IReadOnlyList<GroupPositions>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        GroupCoordinators.Submit(replica, new ListPositionsOperation(groups => response.TrySetResult(groups)), submitted: null);
+        try
+        {
+            return await response.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            return [];
+        }
+    }
+
+    private Replica? FindReplica(ConsumedPartition partition) =>
+        replicas.Find(partition.Topic.Id, partition.Index) is { Failure: null } replica ? replica : null;
+}
