@@ -54,6 +54,9 @@ public enum Need
     /// <summary>Node.js with the packages of tests/Barnabas.Conformance/clients/node.</summary>
     Node,
 
+    /// <summary>Chromium, and Node.js with the packages of tests/Browser.</summary>
+    Browser,
+
     /// <summary>The strace command.</summary>
     Strace,
 
@@ -139,7 +142,7 @@ public static class Needs
 
     private static bool IsInstallable(Need need) =>
         need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
-            or Need.Prometheus or Need.ShellCheck or Need.PostgreSql or Need.MariaDb;
+            or Need.Prometheus or Need.ShellCheck or Need.PostgreSql or Need.MariaDb or Need.Browser;
 
     private static bool IsMet(Need need) => need switch
     {
@@ -159,6 +162,7 @@ public static class Needs
         Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
         Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
         Need.Node => IsOnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
+        Need.Browser => IsOnPath("node") && IsOnPath("chromium") && Directory.Exists(Checkout.At("tests/Browser/node_modules")),
         Need.Strace => IsOnPath("strace"),
         Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
         Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),

@@ -3,6 +3,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Node;
+using Barnabas.WebConsole;
 
 namespace Barnabas.App.Start;
 
@@ -21,11 +22,11 @@ internal static class BrokerStarter
         }
         catch
         {
-            bound?.Dispose();
+            bound?.Socket.Dispose();
             throw;
         }
 
-        var console = bound?.Serve(node, log);
+        var console = bound is null ? null : new ConsoleServer(bound.Socket, bound.CreateOptions(node, log));
         return new StartedBroker(node.ClientAddresses, StopAsync, node.Failed)
         {
             LeaveAsync = node.LeaveAsync,

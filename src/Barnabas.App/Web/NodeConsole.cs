@@ -18,7 +18,7 @@ namespace Barnabas.App.Web;
 /// <summary>
 /// The web console of a node, which acts through one of the node's listeners like any other client. Owned by the main thread.
 /// </summary>
-internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, Uri? url, Socket socket) : IDisposable
+internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, Uri? url, Socket socket)
 {
     public const int Backlog = 128;
 
@@ -29,6 +29,9 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
         ("SCRAM-SHA-512", SaslMechanism.ScramSha512), ("SCRAM-SHA-256", SaslMechanism.ScramSha256), ("PLAIN", SaslMechanism.Plain),
         ("OAUTHBEARER", SaslMechanism.OAuthBearer),
     ];
+
+    /// <summary>The listening socket, which the caller passes to a server, or disposes.</summary>
+    public Socket Socket => socket;
 
     /// <summary>Binds the console's port before the node starts. Returns null if the console is off, or its default port is busy.</summary>
     /// <exception cref="StartupException">The settings are invalid, or the configured address cannot be bound.</exception>
@@ -61,14 +64,14 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
         }
     }
 
-    /// <summary>Serves the console of a node that has started. The server takes over the socket.</summary>
-    public ConsoleServer Serve(BrokerNode node, OperatorLog log)
+    /// <summary>Returns the options of the console for the node, which has started.</summary>
+    public ConsoleOptions CreateOptions(BrokerNode node, OperatorLog log)
     {
         var clients = config.Listeners.Where(listener => !listener.IsController).ToList();
         var address = node.ClientAddresses[clients.IndexOf(settings.Listener)].ToString();
         var (tls, contexts) = (node.FindTls(settings.Listener), new ConditionalWeakTable<CertificateStore, SslStreamCertificateContext>());
         var enabled = settings.Listener.UsesSasl ? new ListenerKeys(config, settings.Listener.Name).Items("sasl.enabled.mechanisms") : [];
-        return new ConsoleServer(socket, new ConsoleOptions
+        return new ConsoleOptions
         {
             ConfigureClient = client =>
             {
@@ -91,11 +94,8 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
                 : null,
             Url = url, HostNames = [.. clients.Select(listener => listener.Advertised.Host)],
             IsReadOnly = config.Boolean(ConsoleConfig.ReadOnlyKey),
-        });
+        };
     }
-
-    /// <summary>Frees the port of a node that did not start.</summary>
-    public void Dispose() => socket.Dispose();
 
     // The console trusts what the listener trusts, and the issuers of the node's own certificate, which needs no truststore.
     private static void TrustCluster(SslClientAuthenticationOptions options, ListenerTls tls)

@@ -17,6 +17,7 @@ internal sealed class RecordScan : IDisposable
     private readonly TopicReader _reader;
     private readonly ScanOptions _options;
     private readonly BatchDecoder _decoder;
+    private readonly List<OffsetRange> _ranges;
     private readonly List<PartitionScan> _partitions;
     private readonly PriorityQueue<PartitionScan, (bool IsUnlikely, long Time, int Partition)> _queue = new();
     private readonly int[] _likelyPartitions;
@@ -27,10 +28,10 @@ internal sealed class RecordScan : IDisposable
         (_reader, _options) = (reader, options);
         _decoder = new BatchDecoder((partition, offset, reason) =>
             Report.Problems.TryAdd(partition, $"the batch at offset {offset} was skipped, because {reason}"));
-        var unread = ranges.Where(range => range.Length > 0).ToList();
-        var count = Math.Max(unread.Count, 1);
+        _ranges = [.. ranges.Where(range => range.Length > 0)];
+        var count = Math.Max(_ranges.Count, 1);
         var maxBuffered = (Math.Clamp(MaxBufferedRecords / count, 1, Math.Max(options.MaxMatches, 1)), MaxBufferedBytes / count);
-        _partitions = [.. unread.Select(range => new PartitionScan(reader.Topic.Name, range, options, Report, maxBuffered))];
+        _partitions = [.. _ranges.Select(range => new PartitionScan(reader.Topic.Name, range, options, Report, maxBuffered))];
         _likelyPartitions = options.Filter?.RequiredKey is not { } key ? []
             : [.. new[] { KeyHash.Murmur2, KeyHash.Crc32 }.Select(
                 hash => KeyPartitioner.GetPartition(key, hash, reader.Topic.Partitions.Count))];
@@ -39,10 +40,14 @@ internal sealed class RecordScan : IDisposable
 
     public ScanReport Report { get; } = new();
 
-    /// <summary>Whether the scan has reached a limit, or has nothing more that it can read.</summary>
+    /// <summary>
+    /// Whether the scan has reached a limit, or has nothing more that it can read. The limits on bytes and time apply only after it has
+    /// covered an offset, so that a series of scans always ends.
+    /// </summary>
     public bool IsFinished => _queue.Count == 0 || Report.Matches >= _options.MaxMatches
         || (!_queue.Peek().HasMatch
-            && (Report.Bytes >= _options.MaxBytes || Stopwatch.GetElapsedTime(_startTimestamp) >= _options.MaxDuration));
+            && (Report.Bytes >= _options.MaxBytes || Stopwatch.GetElapsedTime(_startTimestamp) >= _options.MaxDuration)
+            && !Remaining.SequenceEqual(_ranges));
 
     /// <summary>The offsets that are not covered. Another scan of them continues this one, without a gap or a repetition.</summary>
     public List<OffsetRange> Remaining => [.. _partitions.Select(partition => partition.Remaining).Where(range => range.Length > 0)];

@@ -58,11 +58,11 @@ internal static class TopicChanges
         return new Change("Delete records", GetParent(topic), $"Delete on topic:{topic.Name}", async () =>
         {
             // Records that arrive after the review are not deleted.
-            var logs = visit.Form?[ChangeFlow.ReviewedField] is [{ } reviewed]
-                ? OffsetRange.Parse(reviewed)
-                : await ReadLogsAsync(visit, topic);
+            var logs = visit.Form?[ChangeFlow.ReviewedField].ToString().Split(' ') is [var id, var reviewed] && id == $"{topic.Id}"
+                ? OffsetRange.Parse(reviewed) : await ReadLogsAsync(visit, topic);
             return new ChangePlan(visit.Format(new ShellCommand("topic purge", topic.Name).WithFlag("--execute")), async () =>
             {
+                RejectIfRecreated(visit, topic);
                 await visit.Visitor.Operator.Topics.DeleteRecordsAsync(
                     logs.ToDictionary(log => new TopicPartition(topic.Name, log.Partition), log => log.End));
                 return new($"Deleted the records of {topic.Name}");
@@ -70,7 +70,7 @@ internal static class TopicChanges
             {
                 Warning = $"This deletes {Plural.Format(logs.Sum(log => log.Length), "offset")} of {topic.Name}, and cannot be undone. "
                     + $"The topic remains.",
-                ConfirmedName = topic.Name, Reviewed = OffsetRange.Format(logs),
+                ConfirmedName = topic.Name, Reviewed = $"{topic.Id} {OffsetRange.Format(logs)}",
             };
         })
         {
@@ -83,10 +83,8 @@ internal static class TopicChanges
         var topic = await visit.RequireTopicAsync();
         var plan = new ChangePlan(visit.Format(new ShellCommand("topic delete", topic.Name).WithFlag("--execute")), async () =>
         {
-            await (visit.Get(ChangeFlow.ReviewedField) is { } id && id != $"{topic.Id}"
-                ? throw new ArgumentException(
-                    $"{topic.Name} was deleted and created again since the review. Confirm again to delete the new topic.")
-                : visit.Visitor.Operator.Topics.DeleteAsync(topic.Name));
+            RejectIfRecreated(visit, topic);
+            await visit.Visitor.Operator.Topics.DeleteAsync(topic.Name);
             return new($"Deleted the topic {topic.Name}", "topics");
         })
         {
@@ -109,6 +107,14 @@ internal static class TopicChanges
     ];
 
     private static Link GetParent(TopicInfo topic) => new(topic.Name, Links.To("topic", ("topic", topic.Name)));
+
+    private static void RejectIfRecreated(Visit visit, TopicInfo topic)
+    {
+        if (visit.Get(ChangeFlow.ReviewedField)?.Split(' ')[0] is { } id && id != $"{topic.Id}")
+        {
+            throw new ArgumentException($"{topic.Name} was deleted and created again since the review. Confirm again for the new topic.");
+        }
+    }
 
     private static ChangePlan PlanCreation(Visit visit)
     {

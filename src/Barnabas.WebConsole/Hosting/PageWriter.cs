@@ -8,6 +8,9 @@ namespace Barnabas.WebConsole.Hosting;
 /// <summary>Sends a page in its frame, or only its content for a refresh. Stateless.</summary>
 internal static class PageWriter
 {
+    /// <summary>The refresh interval of a page with a denied read, because brokers write each denial to their audit log.</summary>
+    private const int DeniedRefreshSeconds = 60;
+
     /// <summary>Whether a script requests the content of a page that the browser already shows.</summary>
     public static bool IsRefresh(HttpRequest request) => request.Headers.ContainsKey("X-Fragment");
 
@@ -17,7 +20,8 @@ internal static class PageWriter
         page = page with
         {
             Blocks = [.. outcome, .. visit.Problems, .. page.Blocks], Actions = visit.FilterActions(page.Actions),
-            RefreshSeconds = visit.IsWaiting && visit.Form is null ? 1 : page.RefreshSeconds,
+            RefreshSeconds = visit.IsWaiting && visit.Form is null ? 1
+                : visit.WasDenied && page.RefreshSeconds > 0 ? DeniedRefreshSeconds : page.RefreshSeconds,
         };
         var frame = new Frame(page, section, visit.Visitor.Principal, visit.Visitor.HasCookie, visit.Options.IsReadOnly);
         return SendAsync(visit.Http, page.Status, IsRefresh(visit.Http.Request) ? PageView.Create(page) : FrameView.Create(frame));

@@ -49,6 +49,7 @@ internal static class ClusterReads
             }
             catch (Client.BarnabasException error) when (error.Error == Base.ErrorCode.ClusterAuthorizationFailed)
             {
+                visit.WasDenied = true;
                 return [];
             }
         });
@@ -77,6 +78,11 @@ internal static class ClusterReads
         var timeout = visit.PartialTime;
         var result = await visit.ReadAsync(new(name, DescribeCluster), token => read(timeout, token));
         var coverage = result is null ? null : getCoverage(result);
+        if (coverage?.IsDenied == true)
+        {
+            visit.WasDenied = true;
+        }
+
         visit.ReportMissing(coverage is null || coverage.IsUnsupported || coverage.IsDenied ? [] : coverage.Missing);
         return result;
     }

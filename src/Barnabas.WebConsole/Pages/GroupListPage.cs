@@ -6,7 +6,8 @@ using Barnabas.WebConsole.Visitors;
 namespace Barnabas.WebConsole.Pages;
 
 /// <summary>
-/// The list of groups. It sorts by the lag that the brokers sample, and reads the exact lag only for the groups on the page. Stateless.
+/// The list of groups. It shows the lag that the brokers sample. It reads offsets and records only for those groups on the page that have
+/// no sample, which on Apache Kafka are all. Stateless.
 /// </summary>
 internal static class GroupListPage
 {
@@ -14,41 +15,40 @@ internal static class GroupListPage
     {
         var (groupsTask, summaryTask) = (visit.ReadGroupsAsync(), visit.ReadSummaryAsync());
         await Task.WhenAll(groupsTask, summaryTask);
-        var sampled = summaryTask.Result?.Groups;
-        IReadOnlyDictionary<string, GroupBacklog> exact = new Dictionary<string, GroupBacklog>();
+        var (samples, lags) = (summaryTask.Result?.Groups, new Dictionary<string, Lag>());
         var listing = new Listing<GroupSummary>(
             visit, "groups", groupsTask.Result.OrderBy(group => group.Id, StringComparer.Ordinal), group => group.Id,
             new("Group", group => Links.Group(group.Id), group => group.Id),
             new("State", group => StateCells.Group(group.State), group => group.State),
             new("Type", group => $"{group.Kind}".ToLowerInvariant(), group => group.Kind),
-            sampled is null
-                ? null
+            samples is null ? null
                 : new(Column.Number("Members"), group => Figures.Count(Find(group)?.MemberCount), group => Find(group)?.MemberCount),
-            new("Topics", group => exact[group.Id].Partitions.Count == 0 ? Cell.None
-                : Figures.List(exact[group.Id].Partitions.Select(each => each.Partition.Topic).Distinct())),
-            sampled is null ? null : new("Trend", group => StateCells.Trend(Find(group))),
-            new(Column.Number("Lag"), group => HasNoOffsets(group)
-                ? Cell.None
-                : StateCells.Lag(exact[group.Id].Records, exact[group.Id].HasExpired),
-                sampled is null ? null : group => Find(group)?.Records),
-            new(Column.Number("Behind"), group => HasNoOffsets(group)
-                ? Cell.None
-                : StateCells.LagTime(exact[group.Id].Records, exact[group.Id].Seconds),
-                sampled is null ? null : group => Find(group)?.Seconds));
-        exact = await visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id)]);
-        return new Page("Groups",
-        [
-            listing.ToGrid(new EmptyState("groups", "There is no group that you may describe. A consumer creates its group when it joins:")
-            {
-                Command = visit.Format(new ShellCommand("consume", "greetings").With("--group", "my-group")),
-            }),
-        ])
+            new("Topics", group => lags[group.Id].Topics),
+            samples is null ? null : new("Trend", group => StateCells.Trend(Find(group))),
+            new(Column.Number("Lag"), group => lags[group.Id].Records, samples is null ? null : group => Find(group)?.Records),
+            new(Column.Number("Behind"), group => lags[group.Id].Time, samples is null ? null : group => Find(group)?.Seconds));
+        foreach (var sample in listing.Items.Select(Find).Where(sample => sample is { Records: not null, Seconds: not null }))
         {
-            Badges = [Cell.Badge(Figures.Count(groupsTask.Result.Count)!)],
+            lags[sample!.Id] = Format([.. sample.Topics.Select(each => each.Topic)], sample.Records, sample.Seconds, sample.HasExpired);
+        }
+
+        foreach (var (id, exact) in await visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id).Except(lags.Keys)]))
+        {
+            lags[id] = exact is { Partitions.Count: 0, Unknown: UnknownReason.None } ? new(Cell.None, Cell.None, Cell.None)
+                : Format([.. exact.Partitions.Select(each => each.Partition.Topic).Distinct()], exact.Records, exact.Seconds, exact.HasExpired);
+        }
+
+        var empty = new EmptyState("groups", "There is no group that you may describe. A consumer creates its group when it joins:")
+        {
+            Command = visit.Format(new ShellCommand("consume", "greetings").With("--group", "my-group")),
         };
+        return new Page("Groups", [listing.ToGrid(empty)]) { Badges = [Cell.Badge(Figures.Count(groupsTask.Result.Count)!)] };
 
-        GroupLagSummary? Find(GroupSummary group) => sampled!.GetValueOrDefault(group.Id);
-
-        bool HasNoOffsets(GroupSummary group) => exact[group.Id] is { Partitions.Count: 0, Unknown: UnknownReason.None };
+        GroupLagSummary? Find(GroupSummary group) => samples?.GetValueOrDefault(group.Id);
     }
+
+    private static Lag Format(List<string> topics, long? records, double? seconds, bool hasExpired) => new(
+        topics.Count == 0 ? Cell.Unknown : Figures.List(topics), StateCells.Lag(records, hasExpired), StateCells.LagTime(records, seconds));
+
+    private sealed record Lag(Cell Topics, Cell Records, Cell Time);
 }

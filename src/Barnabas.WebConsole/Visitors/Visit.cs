@@ -48,6 +48,9 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     /// <summary>Whether a read is still in progress, so that the page should refresh soon.</summary>
     public bool IsWaiting => _unanswered.Count > 0;
 
+    /// <summary>Whether the cluster has denied a read.</summary>
+    public bool WasDenied { get; set; }
+
     /// <summary>The notices about what is missing from the page.</summary>
     public IEnumerable<Notice> Problems => !IsWaiting ? _problems.Values : _problems.Values.Prepend(
         new Notice(Tone.Pending, "Waiting for the cluster", $"It has not returned {Figures.List(_unanswered)} yet. This page retries."));
@@ -159,6 +162,7 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
                     $"The cluster rejects the credentials of {visitor.Principal}: {error.Message}");
             case ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
                 or ErrorCode.TransactionalIdAuthorizationFailed:
+                WasDenied = true;
                 return new(StatusCodes.Status403Forbidden, permission is null
                     ? $"{visitor.Principal} is not authorized: {error.Message}" : $"{visitor.Principal} needs {permission}.");
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.GroupIdNotFound or ErrorCode.ResourceNotFound:

@@ -1,0 +1,8 @@
+import js from '@eslint/js';
+import globals from 'globals';
+
+// Paths are relative to the root of the repository, from which ESLint runs.
+export default [
+  { files: ['src/Barnabas.WebConsole/Assets/*.js'], ...js.configs.recommended, languageOptions: { globals: globals.browser } },
+  { files: ['tests/Browser/*.js'], ...js.configs.recommended, languageOptions: { globals: { ...globals.node, ...globals.browser } } },
+];
