@@ -1,4 +1,7 @@
 using Barnabas.Base;
+using Barnabas.Broker.Handlers;
+using Barnabas.Broker.Metrics.Statistics;
+using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
@@ -66,6 +69,27 @@ public sealed class DescribeStatisticsTests
         Assert.False(node.CountsTraffic);
         client.Call<DescribeStatisticsResponse>(new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Summary }, 0);
         Assert.True(node.CountsTraffic);
+    }
+
+    [Fact]
+    public async Task Only_the_busiest_connections_are_listed()
+    {
+        await using var server = new TestServer(
+            IoLoopGroup.DefaultKind, TestServer.Table(new ApiVersionsHandler(() => FeatureView.Empty)), time: new ManualTime());
+        using TestClient idle = server.Connect(), busy = server.Connect(), light = server.Connect();
+        foreach (var (client, name, count) in new[] { (idle, "idle", 1), (busy, "busy", 50), (light, "light", 10) })
+        {
+            for (var i = 0; i < count; i++)
+            {
+                client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = name, ClientSoftwareVersion = "1" }, 3);
+            }
+        }
+
+        var listed = new TaskCompletionSource<DescribeStatisticsResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
+        new ConnectionListing(owner: null, maxCount: 2).Start(server.Server, listed.SetResult);
+        var response = await listed.Task;
+        Assert.Equal((3, true), (response.ConnectionCount, response.IsLimited));
+        Assert.Equal([("busy", 50.0), ("light", 10.0)], response.Connections.Select(each => (each.SoftwareName, each.Requests)));
     }
 
     [Fact]
