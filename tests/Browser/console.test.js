@@ -161,10 +161,10 @@ test('every node shows the lag of all partitions, and a reset moves the group', 
 
 test('a throttled reassignment shows its progress, and is cancelled', async () => {
   await cluster.run(['topic', 'create', 'moving', '-p', '1', '-r', '1']);
-  await cluster.run(['produce', 'moving'], `${'x'.repeat(100_000)}\n`.repeat(100));
-  const mover = cluster.start(['cluster', 'reassign', 'moving', '-r', '2', '--throttle', '1KB', '--execute']);
+  await cluster.run(['produce', 'moving'], `${'x'.repeat(100_000)}\n`.repeat(300));
+  const mover = cluster.start(['cluster', 'reassign', 'moving', '-r', '2', '--throttle', '2000', '--execute']);
   await page.goto(`${url}/reassignments`);
-  await see(/of 9\.\d MiB/);
+  await see(/of 28\.\d MiB/);
   mover.kill('SIGKILL');
   await click('Cancel all');
   await click('Cancel reassignments', 'button');

@@ -35,7 +35,8 @@ internal static class GroupListPage
         foreach (var (id, exact) in await visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id).Except(lags.Keys)]))
         {
             lags[id] = exact is { Partitions.Count: 0, Unknown: UnknownReason.None } ? new(Cell.None, Cell.None, Cell.None)
-                : Format([.. exact.Partitions.Select(each => each.Partition.Topic).Distinct()], exact.Records, exact.Seconds, exact.HasExpired);
+                : Format([.. exact.Partitions.Select(each => each.Partition.Topic).Distinct()], exact.Records, exact.Seconds,
+                    exact.HasExpired);
         }
 
         var empty = new EmptyState("groups", "There is no group that you may describe. A consumer creates its group when it joins:")

@@ -25,7 +25,7 @@ public sealed class ProgramTests : IDisposable
     [Theory]
     [InlineData("start has no option --port; did you mean --listen?", "start", "--port", "9092")]
     [InlineData("unknown command 'topics'; did you mean 'topic'?", "help", "topics")]
-    [InlineData("unknown command 'migrate'; the commands are start, topic, produce, consume, group, ", "migrate")]
+    [InlineData("unknown command 'teleport'; the commands are start, console, topic, produce, consume, ", "teleport")]
     [InlineData("unknown command 'strat'; did you mean 'start'?", "strat")]
     [InlineData("--bogus", "version", "--bogus")]
     [InlineData("is a directory; specify a properties file, or use --data", "start", "/")]

@@ -125,6 +125,7 @@ internal static class ConfigurationPage
     private static readonly (string Title, string Pattern)[] Subjects =
     [
         ("Node", @"^(process\.roles|node\.id|broker\.(id|rack)|config\.providers|barnabas\.http\.)"),
+        ("Web console", @"^barnabas\.console\."),
         ("Listeners", @"listener|^security\.inter\.broker|^barnabas\.insecure\."),
         ("Connections and requests",
             @"^(connections\.max\.idle|max\.(conn|incremental|request)|queued\.|socket\.|fetch\.|barnabas\.network\.)"),

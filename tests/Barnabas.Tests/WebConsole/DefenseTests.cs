@@ -97,7 +97,10 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
         await transactional.SendAsync(topic, null, null);
         await hostile.CreateGroupAsync(topic, 0, Markup);
         await using var consumer = new Consumer<string?, string>(
-            new ConsumerOptions { BootstrapServers = hostile.Brokers, GroupId = $"..{Markup}", ClientId = Markup, OffsetReset = OffsetReset.Earliest });
+            new ConsumerOptions
+            {
+                BootstrapServers = hostile.Brokers, GroupId = $"..{Markup}", ClientId = Markup, OffsetReset = OffsetReset.Earliest,
+            });
         consumer.Subscribe([topic]);
         await consumer.ReadAsync().FirstAsync();
         await hostile.Admin.Users.SetPasswordAsync(Markup, "password");
@@ -120,13 +123,15 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
             Assert.True(page.Status < HttpStatusCode.InternalServerError, $"{url}: {page.Text}");
             AssertIsInert(page);
             withMarkup.Add(page.Text.Contains("<img src=x onerror=alert(1)>") ? page.Url.AbsolutePath[1..] : "");
-            GetLinks(page).Where(link => !Regex.IsMatch(link, "^(export|download)|[?&](sort|page|range)=") && seen.Add(Regex.Replace(link, "key=.*", "")))
+            GetLinks(page).Where(
+                link => !Regex.IsMatch(link, "^(export|download)|[?&](sort|page|range)=") && seen.Add(Regex.Replace(link, "key=.*", "")))
                 .ToList().ForEach(queue.Enqueue);
         }
 
         string[] expected =
         [
-            "record", "groups", "group", "topic-groups", "cluster", "broker", "transactions", "clients", "users", "acls", "quotas", "schedule",
+            "record", "groups", "group", "topic-groups", "cluster", "broker", "transactions", "clients", "users", "acls", "quotas",
+            "schedule",
             "delete-group", "remove-user", "remove-acl", "abort-transaction", "resolve-scheduled", "explain",
         ];
         Assert.Empty(expected.Except(withMarkup));
@@ -146,14 +151,16 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
         "Text must pass through Razor's encoder, and only fragments.js may parse HTML:",
         from file in Sources.All
         where file.Path.StartsWith("src/Barnabas.WebConsole/") && !file.Path.EndsWith("/fragments.js")
-        from match in Regex.Matches(file.Text, @"HtmlString|IHtmlContent|WriteHtml|WriteLiteral|\.Raw\(|innerHTML|outerHTML|insertAdjacentHTML|JSON\.parse")
+        from match in Regex.Matches(
+            file.Text, @"HtmlString|IHtmlContent|WriteHtml|WriteLiteral|\.Raw\(|innerHTML|outerHTML|insertAdjacentHTML|JSON\.parse")
         select $"{file.Path}: {match.Value}");
 
     [Fact]
     public async Task Download_is_an_attachment_with_the_stored_bytes()
     {
         var response = await _browser.Http.GetAsync($"download?topic={await console.CreateTopicAsync(1, Markup)}&partition=0&offset=0");
-        Assert.Equal(("attachment", "application/octet-stream"), (response.Content.Headers.ContentDisposition!.DispositionType, $"{response.Content.Headers.ContentType}"));
+        Assert.Equal(("attachment", "application/octet-stream"),
+            (response.Content.Headers.ContentDisposition!.DispositionType, $"{response.Content.Headers.ContentType}"));
         Assert.Equal(Encoding.UTF8.GetBytes(Markup), await response.Content.ReadAsByteArrayAsync());
     }
 

@@ -77,7 +77,10 @@ public sealed class RecordFilterTests
     public void Size_and_depth_are_limited()
     {
         Assert.Contains("1 to 2000", Assert.Throws<ArgumentException>(() => RecordFilter.Parse(new string('a', 2001))).Message);
-        foreach (var deep in new[] { new string('(', 900) + "key == 1", new string('!', 900) + "key == 1", "value" + string.Concat(Enumerable.Repeat(".a", 900)) })
+        foreach (var deep in new[]
+        {
+            new string('(', 900) + "key == 1", new string('!', 900) + "key == 1", "value" + string.Concat(Enumerable.Repeat(".a", 900)),
+        })
         {
             Assert.Contains("nested", Assert.Throws<ArgumentException>(() => RecordFilter.Parse(deep)).Message);
         }
@@ -90,7 +93,8 @@ public sealed class RecordFilterTests
         var random = new Random(1);
         for (var i = 0; i < 2000; i++)
         {
-            var text = Seed.Remove(random.Next(Seed.Length - 3), random.Next(3)).Insert(random.Next(Seed.Length - 3), $"{Seed[random.Next(Seed.Length)]}");
+            var text = Seed.Remove(random.Next(Seed.Length - 3), random.Next(3))
+                .Insert(random.Next(Seed.Length - 3), $"{Seed[random.Next(Seed.Length)]}");
             var error = Record.Exception(() => Evaluate(text[..(text.Length - random.Next(3))], Order));
             Assert.True(error is null || error.Message.StartsWith("The filter is invalid"), $"{text}: {error}");
         }
@@ -98,7 +102,8 @@ public sealed class RecordFilterTests
 
     private static FilterResult Evaluate(string filter, string? value) => RecordFilter.Parse(filter).Evaluate(new RecordView
     {
-        Partition = 3, Offset = 7, TimestampMs = 1_577_900_000_000, Key = "42"u8, Value = value is null ? null : Encoding.UTF8.GetBytes(value),
+        Partition = 3, Offset = 7, TimestampMs = 1_577_900_000_000, Key = "42"u8,
+        Value = value is null ? null : Encoding.UTF8.GetBytes(value),
         Headers = new ConsumeHeaders([new("trace", "first"u8.ToArray()), new("no-value", null), new("trace", "second"u8.ToArray())]).Read(),
     });
 }

@@ -39,7 +39,8 @@ internal sealed record SearchResult(WebPage Table, WebPage Status)
 /// <summary>Follows redirects, keeps cookies and submits forms, without scripts.</summary>
 internal sealed class TestBrowser(Uri root) : IDisposable
 {
-    public HttpClient Http { get; } = new(new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true } })
+    public HttpClient Http { get; } =
+        new(new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true } })
     {
         BaseAddress = root, Timeout = 2 * Polling.Limit,
     };
@@ -50,7 +51,8 @@ internal sealed class TestBrowser(Uri root) : IDisposable
     public async Task<WebPage> GetUntilAsync(string url, string text)
     {
         var page = await GetAsync(url);
-        await Polling.Until(() => page.Text.Contains(text), async () => { await Task.Delay(20); page = await GetAsync(url); }, $"{text} in {url}");
+        await Polling.Until(
+            () => page.Text.Contains(text), async () => { await Task.Delay(20); page = await GetAsync(url); }, $"{text} in {url}");
         return page;
     }
 
@@ -90,7 +92,8 @@ internal sealed class TestBrowser(Uri root) : IDisposable
         using var response = await Http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
         await foreach (var item in SseParser.Create(await response.Content.ReadAsStreamAsync()).EnumerateAsync(timeout.Token))
         {
-            yield return (item.EventType, item.EventId, new(response.StatusCode, root, item.EventType == "rows" ? $"<table>{item.Data}</table>" : item.Data));
+            yield return (item.EventType, item.EventId,
+                new(response.StatusCode, root, item.EventType == "rows" ? $"<table>{item.Data}</table>" : item.Data));
         }
     }
 
@@ -98,7 +101,8 @@ internal sealed class TestBrowser(Uri root) : IDisposable
     {
         var events = await FollowAsync($"search?{query}").ToListAsync();
         Assert.Equal("done", events[^1].Type);
-        return new(new(HttpStatusCode.OK, root, string.Concat(events.Where(each => each.Type == "rows").Select(each => each.Fragment.Html))), events[^1].Fragment);
+        return new(new(HttpStatusCode.OK, root,
+            string.Concat(events.Where(each => each.Type == "rows").Select(each => each.Fragment.Html))), events[^1].Fragment);
     }
 
     public void Dispose() => Http.Dispose();

@@ -20,7 +20,8 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
     /// <summary>Visitors sign in with PLAIN as admin or guest. The test's own clients use another listener.</summary>
     public static readonly string[] Secured =
     [
-        "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN",
+        "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+        "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN",
         "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
             + $"user_admin=\"{Password}\" user_guest=\"{Password}\";",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:admin",
@@ -103,7 +104,8 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
         ];
         var config = ConfigLoader.Load(new ConfigInputs
         {
-            Data = _folder, Flags = [.. defaults.Concat(settings).Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
+            Data = _folder,
+            Flags = [.. defaults.Concat(settings).Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
         });
         var bound = NodeConsole.Bind(config, OperatorLog.None)!;
         _node = await BrokerNode.StartAsync(new BrokerNodeOptions { Config = config, Faults = Faults = new() });

@@ -18,7 +18,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [Fact]
     public async Task Search_states_its_coverage_and_continues_to_every_match()
     {
-        var topic = await console.CreateTopicAsync(2, Enumerable.Range(0, 100).Select(number => number % 4 == 0 ? $"needle {number}" : "hay"));
+        var topic = await console.CreateTopicAsync(
+            2, Enumerable.Range(0, 100).Select(number => number % 4 == 0 ? $"needle {number}" : "hay"));
         var first = await _browser.SearchAsync($"topic={topic}&filter=needle&count=20");
         Assert.Matches(@"20 records contained the text in \d\d?% of the range .* remain\. Continue the search", first.Status.Text);
         var second = await _browser.SearchAsync(first.Next!);
@@ -34,13 +35,15 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         await using var producer = console.CreateProducer();
         for (var day = 1; day <= 9; day++)
         {
-            await producer.SendAsync(new(topic, null, [(byte)('0' + day)]) { Timestamp = new DateTimeOffset(2020, 1, day, 0, 0, 0, default) });
+            await producer.SendAsync(
+                new(topic, null, [(byte)('0' + day)]) { Timestamp = new DateTimeOffset(2020, 1, day, 0, 0, 0, default) });
         }
 
         Assert.Equal(["3", "4", "5"], (await _browser.SearchAsync($"topic={topic}&from=time&at=2020-01-03&until=2020-01-06")).Values);
         Assert.Equal(["9", "8"], (await _browser.SearchAsync($"topic={topic}&until=2020-01-08")).Values);
         Assert.Equal(["5", "6"], (await _browser.SearchAsync($"topic={topic}&from=offset&at=4&count=2")).Values);
-        Assert.Equal(["8", "9"], (await _browser.SearchAsync($"topic={topic}&from=group&at={await console.CreateGroupAsync(topic, 7)}")).Values);
+        Assert.Equal(
+            ["8", "9"], (await _browser.SearchAsync($"topic={topic}&from=group&at={await console.CreateGroupAsync(topic, 7)}")).Values);
     }
 
     // https://github.com/kafbat/kafka-ui/issues/1896. The browser test checks the rows that a live tail keeps.
@@ -59,7 +62,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [Trait("Category", "Slow")]
     public async Task Search_jumps_over_the_gaps_of_a_compacted_topic()
     {
-        var configs = new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["segment.ms"] = "100", ["min.cleanable.dirty.ratio"] = "0" };
+        var configs =
+            new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["segment.ms"] = "100", ["min.cleanable.dirty.ratio"] = "0" };
         await console.Admin.Topics.CreateAsync(new NewTopic("compacted", 1) { Configs = configs });
         await using var producer = console.CreateProducer();
         await producer.SendAsync("compacted", [1], "first"u8.ToArray());
@@ -121,8 +125,10 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     {
         var topic = await console.CreateTopicAsync(1, """{"id":9007199254740993,"price":1.10,"big":123456789012345678901234567890E+2}""");
         const string Expected = "{\n  \"id\": 9007199254740993,\n  \"price\": 1.10,\n  \"big\": 123456789012345678901234567890E+2\n}";
-        Assert.Equal(Expected, (await _browser.GetAsync($"record?topic={topic}&partition=0&offset=0")).Document.QuerySelector("pre")!.TextContent);
-        Assert.Equal(Expected, (await _browser.SearchAsync($"topic={topic}&filter=value.id==9007199254740993")).Table.Document.QuerySelector("pre")!.TextContent);
+        Assert.Equal(
+            Expected, (await _browser.GetAsync($"record?topic={topic}&partition=0&offset=0")).Document.QuerySelector("pre")!.TextContent);
+        Assert.Equal(Expected, (await _browser.SearchAsync(
+            $"topic={topic}&filter=value.id==9007199254740993")).Table.Document.QuerySelector("pre")!.TextContent);
         Assert.Empty((await _browser.SearchAsync($"topic={topic}&filter=value.id==9007199254740992")).Values);
     }
 
@@ -150,7 +156,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         var topic = await console.CreateTopicAsync(1, "a", "b", "c");
         Assert.Equal("caught up", (await _browser.GetAsync($"group?group={await console.CreateGroupAsync(topic, 50)}")).Rows[0][5]);
         await console.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = 2 });
-        Assert.Equal("1 records expired unread", (await _browser.GetAsync($"group?group={await console.CreateGroupAsync(topic, 0)}")).Rows[0][5]);
+        Assert.Equal(
+            "1 records expired unread", (await _browser.GetAsync($"group?group={await console.CreateGroupAsync(topic, 0)}")).Rows[0][5]);
     }
 
     // https://github.com/kafbat/kafka-ui/issues/233
@@ -216,7 +223,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         await consumer.ReadAsync().FirstAsync();
         var page = await _browser.GetUntilAsync($"group?group={topic}", "Stable consumer group");
         Assert.Equal($"{topic} (0)", page.Rows[^1][2]);
-        Assert.Contains("Stop these consumers first: modern on 127.0.0.1", (await _browser.SubmitAsync($"reset-offsets?group={topic}", "Review")).Text);
+        Assert.Contains(
+            "Stop these consumers first: modern on 127.0.0.1", (await _browser.SubmitAsync($"reset-offsets?group={topic}", "Review")).Text);
         Assert.Equal(HttpStatusCode.Conflict, (await _browser.GetAsync($"delete-group?group={topic}")).Status);
     }
 
@@ -226,7 +234,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [InlineData("value.getClass().forName('x')", "'getClass' is not a function")]
     [InlineData("while(true){}", "0 records contained the text")]
     public async Task Filter_runs_no_code(string filter, string message) => Assert.Contains(
-        message, (await _browser.SearchAsync($"topic={await console.CreateTopicAsync(1, "a")}&filter={Uri.EscapeDataString(filter)}")).Status.Text);
+        message,
+        (await _browser.SearchAsync($"topic={await console.CreateTopicAsync(1, "a")}&filter={Uri.EscapeDataString(filter)}")).Status.Text);
 
     // https://github.com/provectus/kafka-ui/issues/4228
     [Fact]
@@ -234,7 +243,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [Trait("Category", "Slow")]
     public async Task Console_works_below_a_path_prefix()
     {
-        await using var proxied = await TestConsole.StartAsync([.. TestConsole.Secured, "barnabas.console.url=http://tools.example/ops/kafka"]);
+        await using var proxied =
+            await TestConsole.StartAsync([.. TestConsole.Secured, "barnabas.console.url=http://tools.example/ops/kafka"]);
         Assert.Equal("http://tools.example/ops/kafka/", proxied.Server.Address);
         using var browser = proxied.CreateBrowser();
         await browser.SignInAsync("admin", url: "ops/kafka");
@@ -258,7 +268,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     public async Task Dead_letter_is_resent_with_its_original_bytes(string link, string button)
     {
         var (letters, orders) = (await console.CreateTopicAsync(), await console.CreateTopicAsync());
-        KeyValuePair<string, byte[]?>[] headers = [new("barnabas.failed.topic", Encoding.UTF8.GetBytes(orders)), new("a=b", null), new("a=b", [0xff])];
+        KeyValuePair<string, byte[]?>[] headers =
+            [new("barnabas.failed.topic", Encoding.UTF8.GetBytes(orders)), new("a=b", null), new("a=b", [0xff])];
         (byte[]? Key, byte[]? Value)[] records = [(null, null), ([], [0, 0xfe]), ("\nline\n"u8.ToArray(), "a\r\nb"u8.ToArray())];
         await using var producer = console.CreateProducer();
         foreach (var (key, value) in records)
@@ -269,7 +280,8 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         }
 
         async Task<IEnumerable<string>> ExportAsync(string topic) =>
-            (await _browser.Http.GetStringAsync($"export?topic={topic}&from=oldest")).TrimEnd().Split('\n').Select(line => line[line.IndexOf("\"key")..]);
+            (await _browser.Http.GetStringAsync($"export?topic={topic}&from=oldest")).TrimEnd().Split('\n')
+                .Select(line => line[line.IndexOf("\"key")..]);
         Assert.Equal(await ExportAsync(letters), await ExportAsync(orders));
         Assert.StartsWith("\"key\":null,\"value\":null,", (await ExportAsync(orders)).First());
     }
