@@ -70,7 +70,7 @@ internal static class OverviewPage
                 Plural.Format(topics.Sum(topic => topic.Partitions.Count), "partition")),
             .. traffic,
             new("Stored", Figures.Bytes(hasAllDirs ? dirs.Sum(dir => dir.Replicas.Sum(replica => replica.SizeBytes)) : null),
-                hasAllDirs && dirs.Min(dir => dir.UsableBytes) is { } free ? $"{Figures.Bytes(free)} free on the fullest disk" : null),
+                hasAllDirs && dirs.Min(dir => dir.UsableBytes) is { } free ? $"{Figures.Bytes(free)} free, fullest disk" : null),
         ]);
     }
 

@@ -16,7 +16,7 @@ internal static class BrowserPage
             Field.Hidden("topic", topic.Name),
             new("filter", "Filter") { Value = visit.Get("filter"), Placeholder = "Text, or key == \"42\" && value.amount > 10" },
             Field.Choice("from", "Start", RecordQuery.Starts) with { Value = visit.Get("from") },
-            new("at", "At") { Value = visit.Get("at"), IsShort = true, Placeholder = "offset, time, group" },
+            new("at", "At") { Value = visit.Get("at"), IsShort = true, Placeholder = "1200, -1h" },
             new("until", "Stop at time") { Value = visit.Get("until"), IsShort = true, Placeholder = "-1h" },
             new("partition", "Partition") { Value = visit.Get("partition"), IsShort = true, Placeholder = "all" },
             Field.Choice("count", "Limit",

@@ -61,7 +61,7 @@ public sealed record Chart(
             [
                 .. series.Select(each => new ChartLine(
                     each.Name, each.Values.Where(double.IsFinite).Select(unit.Format).LastOrDefault("–"),
-                    Draw(each.Values, top, isArea: false), Draw(each.Values, top, isArea: true),
+                    Draw(each.Values, top, isArea: false, IsBetweenSamples), Draw(each.Values, top, isArea: true, IsBetweenSamples),
                     string.Join('|', each.Values.Select(value => double.IsFinite(value) ? unit.Format(value) : "–")))),
             ],
             [unit.Format(top), unit.Format(top / 2), "0"],
@@ -70,6 +70,9 @@ public sealed record Chart(
                     .ToString(format, CultureInfo.InvariantCulture)),
             ],
             grid.GetTimeMs(0), grid.StepMs);
+
+        // Before a page was open, one-second points repeat each ten-second sample. Drawing them all would show stairs.
+        bool IsBetweenSamples(int index) => grid.GetTimeMs(index) % 10_000 != 0;
     }
 
     /// <summary>Returns the path of a trend without axes, or null if it has fewer than two points.</summary>
@@ -89,12 +92,13 @@ public sealed record Chart(
             magnitude * new[] { 1.2, 1.6, 2, 3, 4, 6, 8, 10.0 }.FirstOrDefault(factor => factor * magnitude >= value, 10), unit * step);
     }
 
-    private static string Draw(IReadOnlyList<double> values, double top, bool isArea)
+    private static string Draw(IReadOnlyList<double> values, double top, bool isArea, Func<int, bool>? mayRepeat = null)
     {
         var path = new StringBuilder();
         for (var i = 0; i < values.Count; i++)
         {
-            if (!double.IsFinite(values[i]))
+            var isInside = i > 0 && i + 1 < values.Count && double.IsFinite(values[i - 1]);
+            if (!double.IsFinite(values[i]) || (isInside && values[i] == values[i + 1] && mayRepeat?.Invoke(i) == true))
             {
                 continue;
             }

@@ -9,7 +9,7 @@ public sealed class ConsoleTests
 {
     private static readonly string Folder = Checkout.At("tests/Browser");
 
-    [PeerFact(Need.Program, Need.Browser)]
+    [PeerFact(Need.Program, Need.Node, Need.Browser)]
     public void Main_flows_work_in_Chromium()
     {
         var result = Command.Run("node", ["--test-reporter=spec", Path.Join(Folder, "console.test.js")], limit: TimeSpan.FromMinutes(15));
