@@ -40,17 +40,22 @@ async function time(url) {
   return performance.now() - began;
 }
 
-// The commands would need one process for each group, so this sends OffsetCommit version 2 itself.
-async function commitOffsets(address, count, getTopic) {
-  const number = (bytes, value) => Buffer.from(BigInt.asUintN(8 * bytes, BigInt(value)).toString(16).padStart(2 * bytes, '0'), 'hex');
-  const text = (value) => Buffer.concat([number(2, value.length), Buffer.from(value)]);
-  const socket = connect(Number(address.split(':')[1]), '127.0.0.1');
+const number = (bytes, value) => Buffer.from(BigInt.asUintN(8 * bytes, BigInt(value)).toString(16).padStart(2 * bytes, '0'), 'hex');
+const text = (value) => Buffer.concat([number(2, value.length), Buffer.from(value)]);
+const open = (node) => connect({ port: Number(node.clients[0].split(':')[1]), host: '127.0.0.1', noDelay: true });
+
+function createRequest(key, version, fields) {
+  const request = Buffer.concat([number(2, key), number(2, version), number(4, 0), text('bench'), ...fields]);
+  return Buffer.concat([number(4, request.length), request]);
+}
+
+// The commands would need one process for each group, so this sends OffsetCommit itself.
+async function commitOffsets(node, count, getTopic) {
+  const socket = open(node);
   for (let index = 0; index < count; index++) {
-    const request = Buffer.concat([
-      number(2, 8), number(2, 2), number(4, index), text('bench'), text(`group-${index}`), number(4, -1), text(''), number(8, -1),
-      number(4, 1), text(getTopic(index)), number(4, 1), number(4, 0), number(8, 0), text(''),
-    ]);
-    socket.write(Buffer.concat([number(4, request.length), request]));
+    socket.write(createRequest(8, 2, [
+      text(`group-${index}`), number(4, -1), text(''), number(8, -1), number(4, 1), text(getTopic(index)), number(4, 1), number(4, 0), number(8, 0), text(''),
+    ]));
     const [response] = await once(socket, 'data');
     if (response.readInt16BE(response.length - 2) !== 0) index -= await sleep(50, 1);
   }
@@ -79,7 +84,7 @@ async function measureLists() {
   node.run(['topic', 'create', ...topics]);
   node.run(['produce', topics[0]], 'record');
   node.run(['consume', topics[0], '--group', 'first', '--from', 'start', '--count', '1']);
-  await commitOffsets(node.clients[0], 10_000, (index) => topics[index % topics.length]);
+  await commitOffsets(node, 10_000, (index) => topics[index % topics.length]);
   await time(node.console);
   await sleep(11_000);
   for (const page of ['', 'topics', 'topics?sort=-size', 'groups', 'groups?sort=-lag', `topic-groups?topic=${topics[0]}`, 'cluster', 'schedules', 'clients']) {
@@ -105,19 +110,32 @@ async function measureSearch() {
   await node.stop();
 }
 
-// An open console is the overview, which refreshes every two seconds.
+// An open console is the overview, which another process reloads every two seconds. Produce requests are a millisecond apart.
 async function measureLatency() {
   const node = await start(program);
-  const results = { closed: [], open: [] };
+  node.run(['topic', 'create', 'orders']);
+  node.run(['produce', 'orders', '-X', 'enable.idempotence=false'], 'x'.repeat(1000));
+  const batch = readFileSync(join(node.data[0], 'orders-0', '00000000000000000000.log'));
+  const request = createRequest(0, 3, [
+    number(2, -1), number(2, -1), number(4, 30_000), number(4, 1), text('orders'), number(4, 1), number(4, 0), number(4, batch.length), batch,
+  ]);
+  const [socket, results] = [open(node), { closed: [], open: [] }];
   await time(node.console);
   for (const state of rounds.flatMap(() => Object.keys(results))) {
-    const timer = state === 'open' ? setInterval(() => time(node.console), 2000) : null;
-    const bench = spawn(program, ['bench', '--seconds', '4', '--size', '100', '-o', 'json', '--brokers', node.clients[0]]);
-    const steps = JSON.parse(Buffer.concat(await bench.stdout.toArray()));
-    clearInterval(timer);
-    results[state].push(1000 * steps.findLast((step) => step.p99Ms !== null).p99Ms);
+    const visitor = state === 'open' && spawn('curl', ['--silent', '--rate', '30/m', ...Array(9).fill(node.console)], { stdio: 'ignore' });
+    const times = [];
+    while (times.length < 5000) {
+      const began = await sleep(1).then(() => performance.now());
+      socket.write(request);
+      const [response] = await once(socket, 'data');
+      times.push(1000 * (performance.now() - began));
+      if (response.readInt16BE(28) !== 0) throw new Error('The broker rejects the record.');
+    }
+    if (visitor) visitor.kill();
+    results[state].push(times.toSorted((a, b) => a - b)[times.length * 0.99]);
   }
-  Object.entries(results).forEach(([state, values]) => report(`Latency p99, console ${state}`, values, 'µs'));
+  Object.entries(results).forEach(([state, values]) => report(`Produce p99, console ${state}`, values, 'µs'));
+  socket.destroy();
   await node.stop();
 }
 
