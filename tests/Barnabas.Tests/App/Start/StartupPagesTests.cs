@@ -20,6 +20,13 @@ public sealed class StartupPagesTests
         ];
         Assert.Equal(
             [(0x405000, 0xf9a000)],
-            StartupPages.FindCode(maps, "/opt/my broker/barnabas").Select(range => ((int)range.Start, (int)range.Length)));
+            StartupPages.FindMappings(maps, "/opt/my broker/barnabas", "r-xp").Select(range => ((int)range.Start, (int)range.Length)));
+    }
+
+    [Fact]
+    public void Written_swapped_and_absent_pages_are_not_released()
+    {
+        const ulong File = 0xa0UL << 56, Written = 0x81UL << 56, Swapped = 0x40UL << 56;
+        Assert.Equal([(0, 2), (4, 1), (6, 1)], StartupPages.FindUnwrittenRuns([File, File, Written, Swapped, File, 0, File]));
     }
 }
