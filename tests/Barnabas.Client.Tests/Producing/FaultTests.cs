@@ -152,13 +152,16 @@ public sealed class FaultTests : IAsyncLifetime
     {
         await using (var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 }))
         {
+            // Records that wait for the topic's metadata do not linger afterwards.
+            await producer.SendAsync(Topic, null, "first");
             for (var i = 0; i < 100; i++)
             {
                 _ = producer.SendAsync(Topic, null, "x");
             }
         }
 
-        Assert.All(TopicReader.ReadAll(_broker.Port, Topic), record => Assert.Equal(100, record.Batch.RecordCount));
+        Assert.Equal(
+            [1, .. Enumerable.Repeat(100, 100)], TopicReader.ReadAll(_broker.Port, Topic).Select(record => record.Batch.RecordCount));
     }
 
     [Fact]
