@@ -199,6 +199,9 @@ public abstract class ClientOptions
     /// </summary>
     internal Action<string>? OnInformation { get; set; }
 
+    /// <inheritdoc cref="ConnectionSettings.HedgeDelayMs"/>
+    internal int HedgeDelayMs { get; set; } = ConnectionSettings.DefaultHedgeDelayMs;
+
     /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
     internal bool AllowsRebootstrap { get; set; } = true;
 
@@ -253,7 +256,7 @@ public abstract class ClientOptions
             MaxIdleMs = MaxConnectionIdleMs, ReconnectBackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MaxMetadataAgeMs = MaxMetadataAgeMs,
             Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects,
-            OnDataLoss = ReportDataLoss,
+            OnDataLoss = ReportDataLoss, HedgeDelayMs = HedgeDelayMs,
             OnInformation = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };
     }

@@ -107,7 +107,9 @@ internal sealed class ConsoleCommand
             Mechanisms = mechanisms,
             SharedPrincipal = Commands.Security.AuthorizationHint.GetPrincipal(mechanisms.Length == 0 ? client.Security : new()),
             GetCertificate = certificate is null ? null : () => certificate, Url = url, IsReadOnly = parsed.GetValue(_readOnly),
-            HostNames = HostAndPort.TryParse(parsed.GetValue(_listen) ?? "", out var address) ? [address.Host] : [],
+            HostNames = HostAndPort.TryParse(parsed.GetValue(_listen) ?? "", out var address) && address.Host is not ("0.0.0.0" or "::")
+                ? [address.Host]
+                : [],
         });
         await using (server.ConfigureAwait(false))
         {

@@ -92,7 +92,7 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
             GetCertificate = settings.UsesTls
                 ? () => contexts.GetValue(tls!.Stores.Keystore!, Client.Options.TlsSettings.CreateContext)
                 : null,
-            Url = url, HostNames = [.. clients.Select(listener => listener.Advertised.Host)],
+            Url = url, HostNames = [.. clients.Prepend(settings.Listener).Select(listener => listener.Advertised.Host)],
             IsReadOnly = config.Boolean(ConsoleConfig.ReadOnlyKey),
         };
     }

@@ -124,7 +124,6 @@ internal sealed class PartitionScan
         _windowLength = window.HasOverflowed ? Math.Max(length, 1)
             : (long)Math.Clamp((double)length * TargetWindowBytes / Math.Max(window.Bytes, 1), 1, Math.Min(length * 4.0, 1L << 60));
         _frontierMs = (window.HasOverflowed ? _matches.First!.Value.Record.TimestampMs : window.FirstTimestampMs) ?? _frontierMs;
-        _report.Records += window.HasOverflowed ? Math.Min(window.Records, length) : window.Records;
         _report.Undecodable += window.HasOverflowed ? Math.Min(window.Undecodable, length - _matches.Count) : window.Undecodable;
         (_unread, _window) = (_unread with { End = end }, null);
     }
@@ -146,12 +145,12 @@ internal sealed class PartitionScan
         var undecodable = result == FilterResult.Undecodable ? 1 : 0;
         if (_window is not { } window)
         {
-            (_report.Records, _report.Undecodable) = (_report.Records + 1, _report.Undecodable + undecodable);
+            _report.Undecodable += undecodable;
             _frontierMs = record.TimestampMs;
             return _matches.Count < _maxBuffered.Count && _bufferedBytes < _maxBuffered.Bytes;
         }
 
-        (window.Records, window.Undecodable) = (window.Records + 1, window.Undecodable + undecodable);
+        window.Undecodable += undecodable;
         window.FirstTimestampMs ??= record.TimestampMs;
         while (_matches.Count > _maxBuffered.Count || (_matches.Count > 1 && _bufferedBytes > _maxBuffered.Bytes))
         {
@@ -177,8 +176,6 @@ internal sealed class PartitionScan
         public long Position { get; set; } = start;
 
         public long Bytes { get; set; }
-
-        public long Records { get; set; }
 
         public long Undecodable { get; set; }
 

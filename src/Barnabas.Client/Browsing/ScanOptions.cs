@@ -27,9 +27,6 @@ internal sealed record ScanOptions
 /// <summary>What a scan has read, and what it had to omit. Used by the caller of the scan.</summary>
 internal sealed class ScanReport
 {
-    /// <summary>The records that were compared with the filter.</summary>
-    public long Records { get; set; }
-
     /// <summary>The bytes that were read, after decompression.</summary>
     public long Bytes { get; set; }
 

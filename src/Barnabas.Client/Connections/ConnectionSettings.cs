@@ -6,6 +6,8 @@ namespace Barnabas.Client.Connections;
 /// <summary>The settings that all connections of a client share. Immutable.</summary>
 internal sealed record ConnectionSettings
 {
+    public const int DefaultHedgeDelayMs = 2000;
+
     public required BrokerAddress[] Bootstrap { get; init; }
 
     public required string ClientId { get; init; }
@@ -18,7 +20,7 @@ internal sealed record ConnectionSettings
     /// <summary>
     /// The time without a response after which a read-only request that any broker can serve is also sent to a second broker (hedging).
     /// </summary>
-    public int HedgeDelayMs { get; init; } = 2000;
+    public int HedgeDelayMs { get; init; } = DefaultHedgeDelayMs;
 
     /// <summary>
     /// The time without a response after which the client refreshes the metadata, in case the broker was replaced as leader or left the

@@ -22,18 +22,18 @@ internal static class PayloadText
             return Cell.Muted(bytes is null ? "null" : "empty");
         }
 
-        var isCut = bytes.Length > PreviewBytes;
+        var isTruncated = bytes.Length > PreviewBytes;
         var start = bytes.AsSpan(0, Math.Min(bytes.Length, PreviewBytes));
-        return Cell.Code((DecodeText(start, isCut) ?? $"0x{Convert.ToHexStringLower(start)}") + (isCut ? "…" : ""));
+        return Cell.Code((DecodeText(start, isTruncated) ?? $"0x{Convert.ToHexStringLower(start)}") + (isTruncated ? "…" : ""));
     }
 
     /// <summary>Returns the bytes as indented JSON, as text or as a hexadecimal dump: the first form that fits.</summary>
     /// <param name="bytes">The bytes.</param>
-    /// <param name="isCut">Whether the bytes are only the beginning of the stored ones.</param>
+    /// <param name="isTruncated">Whether the bytes are only the beginning of the stored ones.</param>
     /// <param name="view"><c>text</c> or <c>hex</c> to skip the forms before it.</param>
-    public static (string Format, List<Token> Tokens) Decode(ReadOnlySpan<byte> bytes, bool isCut, string? view = null) =>
-        view is null && FormatJson(bytes, isCut) is { } json ? ("JSON", json)
-        : view != "hex" && DecodeText(bytes, isCut) is { } text ? ("text", [new(null, VisibleText.Escape(text, keepsLines: true))])
+    public static (string Format, List<Token> Tokens) Decode(ReadOnlySpan<byte> bytes, bool isTruncated, string? view = null) =>
+        view is null && FormatJson(bytes, isTruncated) is { } json ? ("JSON", json)
+        : view != "hex" && DecodeText(bytes, isTruncated) is { } text ? ("text", [new(null, VisibleText.Escape(text, keepsLines: true))])
         : ("binary", [new(null, FormatHex(bytes))]);
 
     /// <summary>Returns why bytes are shown as a hexadecimal dump.</summary>
@@ -43,25 +43,25 @@ internal static class PayloadText
         : "The bytes are not UTF-8 text.";
 
     /// <summary>Returns null for bytes that are not UTF-8, or that contain NUL, as binary numbers do.</summary>
-    private static string? DecodeText(ReadOnlySpan<byte> bytes, bool isCut)
+    private static string? DecodeText(ReadOnlySpan<byte> bytes, bool isTruncated)
     {
         var characters = new char[bytes.Length];
-        var status = Utf8.ToUtf16(bytes, characters, out _, out var length, replaceInvalidSequences: false, isFinalBlock: !isCut);
+        var status = Utf8.ToUtf16(bytes, characters, out _, out var length, replaceInvalidSequences: false, isFinalBlock: !isTruncated);
         return status is OperationStatus.Done or OperationStatus.NeedMoreData && !bytes.Contains((byte)0)
             ? new string(characters, 0, length)
             : null;
     }
 
-    private static List<Token>? FormatJson(ReadOnlySpan<byte> bytes, bool isCut)
+    private static List<Token>? FormatJson(ReadOnlySpan<byte> bytes, bool isTruncated)
     {
-        if (bytes.TrimStart(" \t\r\n"u8) is not [(byte)'{' or (byte)'[', ..] || DecodeText(bytes, isCut) is null)
+        if (bytes.TrimStart(" \t\r\n"u8) is not [(byte)'{' or (byte)'[', ..] || DecodeText(bytes, isTruncated) is null)
         {
             return null;
         }
 
         var (tokens, previous) = (new List<Token>(), JsonTokenType.None);
         var reader =
-            new Utf8JsonReader(bytes, isFinalBlock: !isCut, new JsonReaderState(new JsonReaderOptions { MaxDepth = MaxJsonDepth }));
+            new Utf8JsonReader(bytes, isFinalBlock: !isTruncated, new JsonReaderState(new JsonReaderOptions { MaxDepth = MaxJsonDepth }));
         try
         {
             for (; reader.Read(); previous = reader.TokenType)
@@ -86,8 +86,8 @@ internal static class PayloadText
             return null;
         }
 
-        // The reader stops before a token that is cut, which may be most of the bytes.
-        tokens.Add(new(null, isCut ? VisibleText.Escape(DecodeText(bytes[(int)reader.BytesConsumed..], isCut)) : ""));
+        // The reader stops before a token that is truncated, which may be most of the bytes.
+        tokens.Add(new(null, isTruncated ? VisibleText.Escape(DecodeText(bytes[(int)reader.BytesConsumed..], isTruncated)) : ""));
         return tokens;
     }
 

@@ -113,13 +113,13 @@ internal static class RecordPage
             return new Payload(title, []) { Badges = [Cell.Badge(bytes is null ? "null" : "empty")] };
         }
 
-        var (part, isCut) = (title.ToLowerInvariant(), bytes.Length > MaxShownBytes);
+        var (part, isTruncated) = (title.ToLowerInvariant(), bytes.Length > MaxShownBytes);
         var view = visit.Get(part) is "text" or "hex" ? visit.Get(part) : null;
-        var (format, tokens) = PayloadText.Decode(bytes.AsSpan(0, Math.Min(bytes.Length, MaxShownBytes)), isCut, view);
+        var (format, tokens) = PayloadText.Decode(bytes.AsSpan(0, Math.Min(bytes.Length, MaxShownBytes)), isTruncated, view);
         return new Payload(title, tokens)
         {
             Badges = [Cell.Badge(format, Tone.Accent), Cell.Muted(Figures.Bytes(bytes.Length)!)],
-            Note = isCut ? $"These are the first {Figures.Bytes(MaxShownBytes)}. The download has all bytes."
+            Note = isTruncated ? $"These are the first {Figures.Bytes(MaxShownBytes)}. The download has all bytes."
                 : format == "binary" && view != "hex" ? PayloadText.ExplainBinary(bytes) : null,
             Views =
             [

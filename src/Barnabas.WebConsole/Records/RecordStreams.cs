@@ -130,11 +130,11 @@ internal static class RecordStreams
     private static RecordRow CreateRow(FoundRecord found)
     {
         var record = found.Record;
-        var isCut = found.ValueLength > record.Value?.Length;
-        var value = string.Concat(PayloadText.Decode(record.Value, isCut).Tokens.Select(token => token.Text));
+        var isTruncated = found.ValueLength > record.Value?.Length;
+        var value = string.Concat(PayloadText.Decode(record.Value, isTruncated).Tokens.Select(token => token.Text));
         return new RecordRow(
             Links.Record(record.Topic!, record.Partition, record.Offset), Figures.Time(record.TimestampMs), record.Partition, record.Offset,
-            PayloadText.Preview(record.Key), PayloadText.Preview(record.Value), isCut ? $"{value}…" : value,
+            PayloadText.Preview(record.Key), PayloadText.Preview(record.Value), isTruncated ? $"{value}…" : value,
             found.ValueLength < 0 ? "" : Figures.Bytes(found.ValueLength)!)
         {
             Headers = [.. record.Headers.Select(header => (header.Key, PayloadText.Preview(header.Value)))],

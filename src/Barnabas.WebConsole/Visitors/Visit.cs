@@ -18,7 +18,7 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     private readonly CancellationTokenSource _cancellation =
         CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, visitor.Ended);
     private readonly long _startTimestamp = Stopwatch.GetTimestamp();
-    private readonly SortedSet<string> _unanswered = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _late = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Notice> _problems = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
 
@@ -46,14 +46,14 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     public TimeSpan PartialTime => RemainingTime * 0.75;
 
     /// <summary>Whether a read is still in progress, so that the page should refresh soon.</summary>
-    public bool IsWaiting => _unanswered.Count > 0;
+    public bool IsWaiting => _late.Count > 0;
 
     /// <summary>Whether the cluster has denied a read.</summary>
     public bool WasDenied { get; set; }
 
     /// <summary>The notices about what is missing from the page.</summary>
     public IEnumerable<Notice> Problems => !IsWaiting ? _problems.Values : _problems.Values.Prepend(
-        new Notice(Tone.Pending, "Waiting for the cluster", $"It has not returned {Figures.List(_unanswered)} yet. This page retries."));
+        new Notice(Tone.Pending, "Waiting for the cluster", $"It has not returned {Figures.List(_late)} yet. This page retries."));
 
     /// <summary>Returns a form field or else a query parameter, or null if it is missing or empty.</summary>
     public string? Get(string name) =>
@@ -112,7 +112,7 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
         {
             lock (_lock)
             {
-                _unanswered.Add(subject.Name);
+                _late.Add(subject.Name);
             }
         }
         catch (BarnabasException error)

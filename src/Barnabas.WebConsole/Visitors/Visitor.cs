@@ -33,7 +33,7 @@ internal sealed class Visitor : IAsyncDisposable
     /// <summary>Whether the visitor signed in with the form, and can sign out.</summary>
     public bool HasCookie { get; init; }
 
-    /// <summary>The client for requests that a broker serves by itself.</summary>
+    /// <summary>The client for requests that a broker serves without the controller.</summary>
     public Admin Admin { get; }
 
     /// <summary>
@@ -107,7 +107,11 @@ internal sealed class Visitor : IAsyncDisposable
 
     private Admin CreateAdmin()
     {
-        var options = new AdminOptions { CallTimeout = _options.CallTimeout };
+        // If the first broker hangs, a second must have time to respond while the page still waits.
+        var options = new AdminOptions
+        {
+            CallTimeout = _options.CallTimeout, HedgeDelayMs = (int)(_options.PageTimeout.TotalMilliseconds / 5),
+        };
         Configure(options);
         return new Admin(options);
     }

@@ -99,7 +99,7 @@ public sealed class ServerTests
             "barnabas.console.tls=true", "ssl.keystore.type=PEM", $"ssl.keystore.location={keystore}",
         ]);
         File.Delete(keystore);
-        Assert.StartsWith("https://", console.Server.Address);
+        Assert.Equal($"https://localhost:{console.Url.Port}", console.Server.Address);
         using var browser = console.CreateBrowser();
         browser.Http.DefaultRequestVersion = HttpVersion.Version20;
         Assert.Equal(["a"], (await browser.SearchAsync($"topic={await console.CreateTopicAsync(1, "a")}")).Values);

@@ -81,7 +81,7 @@ internal sealed class HistoryTable(int width, int maxRecorded)
         }
     }
 
-    /// <summary>Releases the one-second values of the names that are no longer polled.</summary>
+    /// <summary>Releases the one-second values of the names that no page polls.</summary>
     public void ExpireWatches(long nowMs)
     {
         foreach (var (name, untilMs) in _watchedUntilMs)
