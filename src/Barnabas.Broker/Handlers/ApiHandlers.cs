@@ -18,6 +18,7 @@ using Barnabas.Broker.Handlers.Raft;
 using Barnabas.Broker.Handlers.Shares;
 using Barnabas.Broker.Handlers.Transactions;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Metrics.Statistics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Replication;
@@ -83,8 +84,10 @@ internal sealed record BrokerHandlerDependencies
     /// <summary>The connections to other brokers, or null if there are none.</summary>
     public BrokerConnections? Brokers { get; init; }
 
-    /// <summary>The per-topic traffic counters, or null if metrics are disabled.</summary>
-    public BrokerTraffic? Traffic { get; init; }
+    /// <summary>The per-topic traffic counters.</summary>
+    public required BrokerTraffic Traffic { get; init; }
+
+    public required BrokerStatistics Statistics { get; init; }
 
     /// <summary>Resolves the partitions in a request.</summary>
     public PartitionFinder Partitions => new(Replicas.Table, () => Admin.Image);
@@ -192,6 +195,7 @@ internal static class ApiHandlers
         Broker(node => new DeleteShareGroupOffsetsHandler(node.Groups)),
         Broker(_ => new StreamsGroupTopologyDescriptionUpdateHandler()),
         Both(admin => new UnregisterControllerHandler(admin)),
+        Broker(node => new DescribeStatisticsHandler(node.Statistics, node.Lookups)),
     ];
 
     /// <summary>Registers the handlers of the broker listeners. Must run before the first connection is accepted.</summary>

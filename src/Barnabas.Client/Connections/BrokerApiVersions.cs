@@ -56,6 +56,7 @@ internal sealed class BrokerApiVersions
         ApiKey.ShareGroupHeartbeat or ApiKey.ShareFetch or ApiKey.ShareAcknowledge or ApiKey.DescribeShareGroupOffsets
             or ApiKey.AlterShareGroupOffsets or ApiKey.DeleteShareGroupOffsets => "Kafka 4.2 or later",
         ApiKey.UnregisterController => "Kafka 4.4 or later",
+        ApiKey.DescribeStatistics => "a version of Barnabas that has the console",
         _ => "Kafka 2.8 or later",
     };
 }
