@@ -158,6 +158,7 @@ internal sealed class ConsumeCommand
     {
         parsed.RejectTogether(_share.Share, _until);
         parsed.RejectTogether(_share.Share, _partition);
+        parsed.RejectTogether(_share.Share, _where);
         var request = new ShareRequest(
             parsed.GetValue(_topics)!, parsed.GetValue(_regex), parsed.GetValue(_group), from, parsed.GetValue(_count) ?? long.MaxValue,
             parsed.GetValue(_exit), write);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Shares.Delivery;
@@ -60,13 +61,13 @@ internal static class ShareFamilies
             .FindAll(position => topics.Find(position.Key.TopicId)?.Find(position.Key.Partition) is not null);
         long? GetLocalEnd(SharePosition position) =>
             broker.Replicas.Find(position.Key.TopicId, position.Key.Partition) is { State.IsLeader: true } replica ? replica.View.HighWatermark : null;
-        var remoteEnds = await broker.Leaders.GetHighWatermarksAsync(positions.Where(position => GetLocalEnd(position) is null)
+        var remoteEnds = await broker.Leaders.GetBoundsAsync(positions.Where(position => GetLocalEnd(position) is null)
             .Select(position => (position.Key.TopicId, position.Key.Partition)).Distinct()
-            .Select(key => new RemotePartition(topics.Find(key.TopicId)!, key.Partition))).ConfigureAwait(false);
+            .Select(key => new ConsumedPartition(topics.Find(key.TopicId)!, key.Partition))).ConfigureAwait(false);
         return positions.ConvertAll(position =>
         {
             var (topic, partition) = (topics.Find(position.Key.TopicId)!.Name, position.Key.Partition);
-            var end = GetLocalEnd(position) ?? (remoteEnds.TryGetValue((topic, partition), out var remote) ? remote : double.NaN);
+            var end = GetLocalEnd(position) ?? (remoteEnds.TryGetValue((topic, partition), out var remote) ? remote.HighWatermark : double.NaN);
             return (CreateLabels(position.Key.GroupId, topic, partition), Math.Max(0, end - position.FinishedCount));
         });
     }
