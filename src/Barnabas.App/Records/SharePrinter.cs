@@ -1,5 +1,6 @@
 using Barnabas.App.Output;
 using Barnabas.Client;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Records;
 

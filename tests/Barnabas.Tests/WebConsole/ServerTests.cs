@@ -63,7 +63,7 @@ public sealed class ServerTests
         var settings = config.Static.ToDictionary(
             each => each.Key, each => each.Key == Listen ? each.Value with { Origin = SingleNodeProfile.Origin } : each.Value);
         using var output = new MemoryStream();
-        Assert.Null(NodeConsole.Bind(new BrokerConfig(settings), new OperatorLog(output, isJson: true, LogLevel.Info)));
+        Assert.Null(NodeConsole.Bind(new BrokerConfig(settings, null), new OperatorLog(output, isJson: true, LogLevel.Info)));
         Polling.Until(() => System.Text.Encoding.UTF8.GetString(output.ToArray()).Contains("the web console is off"));
     }
 
