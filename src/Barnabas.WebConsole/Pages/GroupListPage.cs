@@ -32,7 +32,18 @@ internal static class GroupListPage
             lags[sample!.Id] = Format([.. sample.Topics.Select(each => each.Topic)], sample.Records, sample.Seconds, sample.HasExpired);
         }
 
-        foreach (var (id, exact) in await visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id).Except(lags.Keys)]))
+        var shares = listing.Items.Where(group => group.Kind == GroupKind.Share)
+            .ToDictionary(group => group.Id, group => ShareGroupPage.ReadOffsetsAsync(visit, group.Id));
+        var backlogs = visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id).Except(lags.Keys).Except(shares.Keys)]);
+        foreach (var (id, reading) in shares)
+        {
+            var offsets = await reading;
+            var topics = Figures.List(
+                offsets?.Keys.Select(each => each.Topic).Distinct().Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>());
+            lags[id] = new(topics is "" ? Cell.None : topics, ShareGroupPage.FormatLag(offsets), Cell.None);
+        }
+
+        foreach (var (id, exact) in await backlogs)
         {
             lags[id] = exact is { Partitions.Count: 0, Unknown: UnknownReason.None } ? new(Cell.None, Cell.None, Cell.None)
                 : Format([.. exact.Partitions.Select(each => each.Partition.Topic).Distinct()], exact.Records, exact.Seconds,

@@ -17,18 +17,11 @@ internal static class GroupPage
         var (groupTask, charts, backlogs) =
             (visit.RequireGroupAsync(), HistoryCharts.DrawGroupAsync(visit, id), visit.ReadBacklogsAsync([id]));
         await Task.WhenAll(groupTask, charts, backlogs);
-        var (group, backlog) = (groupTask.Result, backlogs.Result[id]);
-        var hasOffsets = backlog.Partitions.Count > 0 || backlog.Unknown != UnknownReason.None;
-        var tiles = new Tiles(
-            new("Lag", hasOffsets
-                ? StateCells.Lag(backlog.Records, hasExpired: false)
-                : Cell.None, hasOffsets ? "unread records" : "no committed offset"),
-            new("Behind", hasOffsets ? StateCells.LagTime(backlog.Records, backlog.Seconds) : Cell.None, "age of the oldest unread record"),
-            new("Members", Figures.Count(group.Members.Count)),
-            new("Assignor", group.Assignor.Length > 0
-                ? group.Assignor
-                : Cell.None, group.Epoch is { } epoch ? $"group epoch {epoch}" : null));
-        return new Page(id, [Explain(visit, backlog), tiles, charts.Result, ListPartitions(visit, group, backlog), ListMembers(group)])
+        var group = groupTask.Result;
+        var blocks = group.Kind == GroupKind.Share
+            ? await ShareGroupPage.CreateBlocksAsync(visit, group)
+            : CreateBlocks(visit, group, backlogs.Result[id], charts.Result);
+        return new Page(id, [.. blocks, ListMembers(group)])
         {
             Parent = new("Groups", "groups"),
             Badges = [StateCells.Group(group.State), Cell.Muted($"{group.Kind} group".ToLowerInvariant())],
@@ -39,6 +32,21 @@ internal static class GroupPage
                 Link.Change("Reset offsets", Links.To("reset-offsets", ("group", id)), Tone.Accent),
             ],
         };
+    }
+
+    private static Block?[] CreateBlocks(Visit visit, GroupInfo group, GroupBacklog backlog, Block? charts)
+    {
+        var hasOffsets = backlog.Partitions.Count > 0 || backlog.Unknown != UnknownReason.None;
+        var tiles = new Tiles(
+            new("Lag", hasOffsets
+                ? StateCells.Lag(backlog.Records, hasExpired: false)
+                : Cell.None, hasOffsets ? "unread records" : "no committed offset"),
+            new("Behind", hasOffsets ? StateCells.LagTime(backlog.Records, backlog.Seconds) : Cell.None, "age of the oldest unread record"),
+            new("Members", Figures.Count(group.Members.Count)),
+            new("Assignor", group.Assignor.Length > 0
+                ? group.Assignor
+                : Cell.None, group.Epoch is { } epoch ? $"group epoch {epoch}" : null));
+        return [Explain(visit, backlog), tiles, charts, ListPartitions(visit, group, backlog)];
     }
 
     private static Notice? Explain(Visit visit, GroupBacklog backlog) =>
@@ -75,13 +83,17 @@ internal static class GroupPage
             lags.TryGetValue(partition, out var lag) ? format(lag) : backlog.Unknown == UnknownReason.None ? Cell.None : Cell.Unknown;
     }
 
+    private static string? DescribeTasks(StreamsMemberInfo? member) =>
+        member is null or { ActiveTasks: [], StandbyTasks: [] } ? null : "tasks "
+            + Figures.List(member.ActiveTasks.Select(task => $"{task}").Concat(member.StandbyTasks.Select(task => $"{task} (standby)")));
+
     private static Grid ListMembers(GroupInfo group) => new(
         "Members", ["Client", "Host", "Assignment"],
         [
             .. group.Members.OrderBy(member => member.Id, StringComparer.Ordinal).Take(MaxMembers).Select(Cell[] (member) =>
             [
                 new Cell(member.ClientId) { Detail = member.InstanceId ?? member.Id }, Cell.Code(member.Host.TrimStart('/')),
-                StateCells.Partitions(member.Partitions),
+                StateCells.Partitions(member.Partitions) with { Detail = DescribeTasks(member.Streams) },
             ]),
         ])
     {

@@ -2,10 +2,11 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
+using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Web;
 
-public sealed class ConsoleTests
+public sealed class ConsoleTests(ITestOutputHelper output)
 {
     private static readonly string Folder = Checkout.At("tests/Browser");
 
@@ -13,7 +14,7 @@ public sealed class ConsoleTests
     public void Main_flows_work_in_Chromium()
     {
         var result = Command.Run("node", ["--test-reporter=spec", Path.Join(Folder, "console.test.js")], limit: TimeSpan.FromMinutes(15));
-        Console.WriteLine(Regex.Match(result.Text, "flaky: .*").Value);
+        output.WriteLine(Regex.Match(result.Text, "flaky: .*").Value);
         Assert.True(result.ExitCode == 0,
             result.Text[Math.Max(result.Text.IndexOf("failing tests", StringComparison.Ordinal), 0)..] + result.Errors);
     }

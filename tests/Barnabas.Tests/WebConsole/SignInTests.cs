@@ -73,6 +73,22 @@ public sealed class SignInTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Ninth_sign_in_of_a_principal_ends_its_least_recently_used_one()
+    {
+        await _browser.SignInAsync("admin");
+        for (var others = 1; others <= 8; others++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            using var other = _console.CreateBrowser();
+            await other.SignInAsync("admin");
+
+            // A refresh does not count as a use.
+            using var refresh = new HttpRequestMessage(HttpMethod.Get, "topics") { Headers = { { "X-Fragment", "1" } } };
+            Assert.Equal(others < 8 ? HttpStatusCode.OK : HttpStatusCode.Unauthorized, (await _browser.Http.SendAsync(refresh)).StatusCode);
+        }
+    }
+
+    [Fact]
     public async Task Sign_in_ends_after_30_minutes_without_an_action_of_the_visitor()
     {
         await _browser.SignInAsync("admin");

@@ -112,7 +112,13 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         Assert.Equal(topic, Assert.Single((await _browser.GetAsync($"topics?q={topic}")).Rows)[0]);
         Assert.Equal(1000, console.Faults.Pending);
         var page = await _browser.GetAsync("groups?q=many-&page=3");
-        Assert.InRange(console.Faults.Pending, 995, 1000);
+
+        // The list needs no request if the broker has sampled the groups. A group's page always needs one, which shows that they count.
+        var pending = console.Faults.Pending;
+        Assert.InRange(pending, 995, 1000);
+        Assert.All(page.Rows, row => Assert.Equal("1", row[^2]));
+        await _browser.GetAsync("group?group=many-100");
+        Assert.InRange(console.Faults.Pending, 0, pending - 1);
         console.Faults.Clear();
         Assert.Equal((20, "many-100"), (page.Rows.Count, page.Rows[0][0]));
         Assert.Contains("101–120 of 120", page.Text);
