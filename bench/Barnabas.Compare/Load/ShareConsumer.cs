@@ -19,24 +19,30 @@ internal sealed class ShareConsumer(int port, string groupId, int number, Uuid t
 
     private readonly LoadClient _client = new(port);
 
-    /// <summary>Creates the state of a group's share partitions at offset 0, as its group coordinator would. Returns the topic's ID.</summary>
+    /// <summary>
+    /// Creates the state of a group's share partitions at offset 0, as its group coordinator would. Returns the topic's ID.
+    /// </summary>
     public static Uuid InitializeGroup(int port, string groupId, TopicSet topic)
     {
         using var client = new LoadClient(port);
-        var topicId = client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic.GetName(0) }] }, 12).Topics[0].TopicId;
+        var topicId =
+            client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic.GetName(0) }] }, 12).Topics[0].TopicId;
         var request = new InitializeShareGroupStateRequest { GroupId = groupId, Topics = [new() { TopicId = topicId }] };
         request.Topics[0].Partitions.AddRange(Enumerable.Range(0, topic.Partitions)
             .Select(partition => new InitializeShareGroupStateRequest.PartitionData { Partition = partition, StateEpoch = 1 }));
         TopicSet.Poll("initialize the share group", () =>
         {
-            client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [$"{groupId}:{topicId}:0"] }, 6);
+            client.Call<FindCoordinatorResponse>(
+                new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [$"{groupId}:{topicId}:0"] }, 6);
             return client.Call<InitializeShareGroupStateResponse>(request, 0).Results[0].Partitions
                 .TrueForAll(partition => partition.ErrorCode == ErrorCode.None);
         });
         return topicId;
     }
 
-    /// <summary>Consumes until the group's count of unconfirmed records is 0, and returns the number of records that it has accepted.</summary>
+    /// <summary>
+    /// Consumes until the group's count of unconfirmed records is 0, and returns the number of records that it has accepted.
+    /// </summary>
     public long Run(ref long remaining)
     {
         var request = new ShareFetchRequest
@@ -97,6 +103,7 @@ internal sealed class ShareConsumer(int port, string groupId, int number, Uuid t
 
         return found == partition.AcquiredRecords.Sum(range => range.LastOffset - range.FirstOffset + 1)
             ? found
-            : throw new InvalidOperationException($"records at offset {partition.AcquiredRecords[0].FirstOffset} are missing, corrupt or repeated");
+            : throw new InvalidOperationException(
+                $"records at offset {partition.AcquiredRecords[0].FirstOffset} are missing, corrupt or repeated");
     }
 }

@@ -52,7 +52,9 @@ internal sealed class BrokerShares(
             () => done(all));
     }
 
-    /// <summary>Drops all share partitions. Call it before the share state client stops, so that no failed write is taken for an outage.</summary>
+    /// <summary>
+    /// Drops all share partitions. Call it before the share state client stops, so that no failed write is taken for an outage.
+    /// </summary>
     public void Stop()
     {
         _isStopped = true;

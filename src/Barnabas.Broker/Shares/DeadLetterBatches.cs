@@ -23,8 +23,8 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
     public bool IsDone => _rangeIndex == letters.Ranges.Count;
 
     /// <summary>
-    /// Builds the next batch. A letter loses its key and value if the source record is gone or unreadable, or if the letter would exceed the
-    /// topic's size limit; its headers still identify the record.
+    /// Builds the next batch. A letter loses its key and value if the source record is gone or unreadable, or if the letter would exceed
+    /// the topic's size limit; its headers still identify the record.
     /// </summary>
     /// <exception cref="IOException">The disk failed. The next call starts at the same letter.</exception>
     public byte[] BuildNext(LogConfig destination, long nowMs, out int count)
@@ -53,7 +53,8 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
                 break;
             }
 
-            batch.Append(batch.Count, nowMs, isCopied ? record.Key : default, isCopied ? record.Value : default, HeaderCount, headers.Written);
+            batch.Append(
+                batch.Count, nowMs, isCopied ? record.Key : default, isCopied ? record.Value : default, HeaderCount, headers.Written);
             if (offset++ == letters.Ranges[index].LastOffset && ++index < letters.Ranges.Count)
             {
                 offset = letters.Ranges[index].FirstOffset;
@@ -124,7 +125,8 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
 
     private void WriteHeaders(ByteWriter headers, DeadLetterRange range, long offset)
     {
-        void Write(ReadOnlySpan<byte> key, string value) => RecordHeaders.Write(headers, key, (ReadOnlySpan<byte>)Encoding.UTF8.GetBytes(value));
+        void Write(ReadOnlySpan<byte> key, string value) =>
+            RecordHeaders.Write(headers, key, (ReadOnlySpan<byte>)Encoding.UTF8.GetBytes(value));
         headers.Reset();
         Write("__dlq.errors.topic"u8, letters.Source.Partition.Topic);
         Write("__dlq.errors.partition"u8, letters.Source.Partition.Partition.ToString(CultureInfo.InvariantCulture));

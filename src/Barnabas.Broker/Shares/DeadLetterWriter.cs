@@ -62,7 +62,8 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
         var isEnabled = bool.TryParse(image.Configs.Find(new ConfigResource(ConfigKind.Topic, name), EnableKey), out var value) && value;
         return name.StartsWith("__", StringComparison.Ordinal) ? "its name starts with two underscores"
             : !name.StartsWith(config.Text(PrefixKey) ?? "", StringComparison.Ordinal) ? $"its name does not start with {PrefixKey}"
-            : image.Topics.Find(name) is null ? (config.Boolean(AutoCreateKey) ? null : $"it does not exist; create it or set {AutoCreateKey}")
+            : image.Topics.Find(name) is null
+                ? (config.Boolean(AutoCreateKey) ? null : $"it does not exist; create it or set {AutoCreateKey}")
             : !isEnabled ? $"it does not have {EnableKey}=true"
             : broker.Live.GetLogConfig(image, name) is { Schedule: not null } ? "it is a schedule topic"
             : broker.Live.GetLogConfig(image, name).Cleanup.HasFlag(CleanupPolicy.Compact) ? "it is compacted, and a letter may have no key"

@@ -1,7 +1,6 @@
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Members;
-using Barnabas.Cluster.Groups.Share;
 
 namespace Barnabas.Cluster.Groups;
 
@@ -36,10 +35,7 @@ internal sealed record GroupError(ErrorCode Error, string? Message)
     public static GroupError FencedEpoch(string kind, int received, GroupMember member) => new(
         ErrorCode.FencedMemberEpoch,
         $"The {kind} group member has a {(received > member.Epoch ? "greater" : "smaller")} member epoch ({received}) than the one known "
-        + $"by the group coordinator ({member.Epoch})"
-        + (kind == ShareGroup.TypeName && received < member.Epoch
-            ? $", and it does not match the previous member epoch ({member.PreviousEpoch})" : "")
-        + ". The member must abandon all its partitions and rejoin.");
+        + $"by the group coordinator ({member.Epoch}). The member must abandon all its partitions and rejoin.");
 
     public static GroupError Full(string kind, int maxSize) =>
         new(ErrorCode.GroupMaxSizeReached, $"The {kind} group has reached its maximum capacity of {maxSize} members.");

@@ -9,7 +9,9 @@ public readonly record struct SharePartitionKey(string GroupId, Uuid TopicId, in
     /// <summary>The topic that stores the state of all share partitions.</summary>
     public const string StateTopic = "__share_group_state";
 
-    /// <summary>Returns whether a FindCoordinator key has the form <c>group:topicId:partition</c>. The group ID may contain colons.</summary>
+    /// <summary>
+    /// Returns whether a FindCoordinator key has the form <c>group:topicId:partition</c>. The group ID may contain colons.
+    /// </summary>
     public static bool TryParse(string text, out SharePartitionKey key)
     {
         key = default;

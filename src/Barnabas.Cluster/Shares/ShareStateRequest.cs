@@ -66,5 +66,6 @@ public sealed record ShareStateResult(ErrorCode Error, string? ErrorMessage = nu
     public IReadOnlyList<StoredRange> Ranges { get; init; } = [];
 
     /// <summary>Whether the coordinator could not be reached or could not commit, so that a later attempt may succeed.</summary>
-    public bool IsUnavailable => Error is ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator;
+    public bool IsUnavailable =>
+        Error is ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator;
 }

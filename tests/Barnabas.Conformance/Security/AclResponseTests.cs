@@ -13,8 +13,8 @@ public sealed class AclResponseTests
     private const string Modules = "org.apache.kafka.common.security.";
 
     [Trait("Category", "Slow")]
-    [PeerFact(Need.Kafka)]
-    public void Kafka_matches_the_recorded_responses_for_each_user() => Play(BrokerKind.Kafka);
+    [PeerFact(Need.Kafka44)]
+    public void Kafka_matches_the_recorded_responses_for_each_user() => Play(BrokerKind.Kafka44);
 
     [ProgramFact]
     public void Barnabas_matches_Kafkas_responses_for_each_user() => Play(BrokerKind.Barnabas);
@@ -33,9 +33,10 @@ public sealed class AclResponseTests
                 + $"password=\"{AuthorizationReplay.Password}\" user_{AuthorizationReplay.Admin}=\"{AuthorizationReplay.Password}\" "
                 + $"user_all=\"{AuthorizationReplay.Password}\";",
             ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["share.coordinator.state.topic.num.partitions"] = "1",
             ["super.users"] = $"User:{AuthorizationReplay.Admin};User:ANONYMOUS",
         });
         AuthorizationReplay.AssertMatchesRecording(AuthorizationReplay.Replay(user => new JsonKafkaConnection(
-            broker.Port, user).Authenticate(AuthorizationReplay.CreateMechanism(user))), mayWrite: kind == BrokerKind.Kafka);
+            broker.Port, user).Authenticate(AuthorizationReplay.CreateMechanism(user))), mayWrite: kind == BrokerKind.Kafka44);
     }
 }

@@ -6,22 +6,33 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Shares;
 
 /// <summary>
-/// Compares the responses of Barnabas and Kafka 4.4 to ShareFetch, ShareAcknowledge and the share state APIs, and then has each program
+/// Compares the responses of Barnabas and Kafka 4.4 to the 15 APIs of share groups and streams groups, and then has each program
 /// continue with the other's stored state.
 /// </summary>
 public sealed class ShareComparisonTests
 {
     private static readonly Dictionary<string, string> Settings = new()
     {
-        ["share.coordinator.state.topic.replication.factor"] = "1",
-        ["share.coordinator.state.topic.min.isr"] = "1",
+        ["offsets.topic.num.partitions"] = "1",
+        ["group.consumer.assignment.interval.ms"] = "0",
+        ["group.share.assignment.interval.ms"] = "0",
+        ["group.streams.assignment.interval.ms"] = "0",
+        ["group.streams.initial.rebalance.delay.ms"] = "0",
+
+        // No lock or session may expire on a slow machine.
+        ["group.share.record.lock.duration.ms"] = "3600000",
+        ["group.share.max.record.lock.duration.ms"] = "3600000",
+        ["group.share.session.timeout.ms"] = "3600000",
+        ["group.share.max.session.timeout.ms"] = "3600000",
+        ["group.streams.session.timeout.ms"] = "3600000",
+        ["group.streams.max.session.timeout.ms"] = "3600000",
         ["share.coordinator.state.topic.num.partitions"] = "3",
         ["share.coordinator.snapshot.update.records.per.snapshot"] = "5",
     };
 
     [BrokerFact(Need.Kafka44)]
     [Trait("Category", "Slow")]
-    public async Task Share_responses_equal_those_of_Kafka_also_after_exchanging_the_data_directories()
+    public async Task Responses_equal_those_of_Kafka_also_after_exchanging_the_data_directories()
     {
         var kafka = Task.Run(() => Run(BrokerKind.Kafka44, BrokerKind.Barnabas));
         var barnabas = Run(BrokerKind.Barnabas, BrokerKind.Kafka44);
@@ -35,26 +46,29 @@ public sealed class ShareComparisonTests
     private static List<(string Step, string Response)> Run(BrokerKind first, BrokerKind second)
     {
         using var folder = new TemporaryFolder();
-        var (topics, controllerPort) = (new Dictionary<string, Uuid>(), Ports.Take());
-        List<(string, string)> transcript;
+        var (transcript, controllerPort) = (new Transcript(), Ports.Take());
         using (var broker = BrokerProcess.Start(first, Settings, folder.At("data"), controllerPort))
         {
-            EnableDeadLetters(broker.Port);
-            using var script = new ShareScript(broker.Port, topics);
+            using var connection = new WireClient(broker.Port);
+            EnableDeadLetters(connection);
+            using var script = new ShareScript(broker.Port, transcript);
             script.RunFirstPart();
-            transcript = script.Transcript;
+            new ShareGroupScript(broker.Port, connection, transcript).RunFirstPart();
+            new StreamsGroupScript(broker.Port, connection, transcript).RunFirstPart();
             broker.Kill();
         }
 
         using var successor = BrokerProcess.Start(second, Settings, folder.At("data"), controllerPort);
-        using var rest = new ShareScript(successor.Port, topics);
+        using var reconnected = new WireClient(successor.Port);
+        using var rest = new ShareScript(successor.Port, transcript);
         rest.RunSecondPart();
-        return [.. transcript, .. rest.Transcript];
+        new ShareGroupScript(successor.Port, reconnected, transcript).RunSecondPart();
+        new StreamsGroupScript(successor.Port, reconnected, transcript).RunSecondPart();
+        return transcript.Steps;
     }
 
-    private static void EnableDeadLetters(int port)
+    private static void EnableDeadLetters(WireClient connection)
     {
-        using var connection = new WireClient(port);
         var request = new UpdateFeaturesRequest
         {
             TimeoutMs = 30_000,

@@ -4,26 +4,21 @@ using Barnabas.Base;
 using Barnabas.Conformance.Support;
 using Barnabas.Conformance.Transactions;
 using Barnabas.Messages;
-using Barnabas.Messages.Json;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using static Barnabas.Shared.ShareSessionClient;
 
 namespace Barnabas.Conformance.Shares;
 
-/// <summary>
-/// Sends a fixed sequence of share requests to one broker, and records the responses without the values that vary between runs. Owned by
-/// its test.
-/// </summary>
-internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> topics) : IDisposable
+/// <summary>Sends a fixed sequence of requests to a partition leader and a share coordinator. Owned by its test.</summary>
+internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
 {
     private static readonly Uuid Unknown = new(7, 7);
+    private static readonly Action<ShareFetchRequest> Briefly = request => request.MaxWaitMs = 50;
 
     private readonly WireClient _admin = new(port);
     private readonly List<ShareSessionClient> _members = [];
-
-    /// <summary>The name of each step and its response as JSON.</summary>
-    public List<(string Step, string Response)> Transcript { get; } = [];
+    private readonly Dictionary<string, Uuid> _topics = transcript.Topics;
 
     /// <summary>Runs the steps for a new broker.</summary>
     public void RunFirstPart()
@@ -47,13 +42,14 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         // The coordinators load their partitions independently.
         foreach (var group in (string[])["moved", "state", "deleted"])
         {
-            Polling.Until(() => Summary(group, topics[group == "moved" ? group : "state"]).Results[0].Partitions[0].ErrorCode == ErrorCode.None, group);
+            Polling.Until(() =>
+                Summary(group, _topics[group == "moved" ? group : "state"]).Results[0].Partitions[0].ErrorCode == ErrorCode.None, group);
         }
 
         Polling.Until(() => GetOffset(_admin, "moved") > 0, "the leader of the topic");
-        Record("stored ranges", Read("state", topics["state"], 9), 0);
-        Record("deleted state", Summary("deleted", topics["state"]), 1);
-        Record("moved summary", Summary("moved", topics["moved"]), 1);
+        Record("stored ranges", Read("state", _topics["state"], 9), 0);
+        Record("deleted state", Summary("deleted", _topics["state"]), 1);
+        Record("moved summary", Summary("moved", _topics["moved"]), 1);
         var member = Open("moved", "c");
         Record("holes and released records", member.Fetch());
         Record("the rest is accepted", member.Acknowledge(null, (0, 1, [Accept]), (4, 9, [Accept])));
@@ -65,12 +61,12 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         _admin.Dispose();
     }
 
-    private static void Briefly(ShareFetchRequest request) => request.MaxWaitMs = 50;
+    // Kafka may not wake a waiting fetch for released records or a failed load, and first responds without records after a deletion.
+    private static ShareFetchResponse Poll(ShareSessionClient member, Action<ShareFetchRequest>? change = null) => Polling.Retry(
+        () => member.Fetch(Briefly + change),
+        response => FormatAcquired(response) == "" && response.Responses is [] or [{ Partitions: [{ ErrorCode: ErrorCode.None }] }]);
 
     private static Action<ShareFetchRequest> Exactly(int count) => request => (request.MaxRecords, request.ShareAcquireMode) = (count, 1);
-
-    [GeneratedRegex("\"records\":\"([^\"]*)\"")]
-    private static partial Regex RecordsField();
 
     private void Sessions()
     {
@@ -95,14 +91,14 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         Record("fetch with acknowledgements", member.Fetch(Briefly, (2, 3, [Accept])));
         Record("closing fetch", member.Fetch(request => request.ShareSessionEpoch = -1, (4, 4, [Reject])));
         var second = Open("sessions", "b", version: 1);
-        Record("released by the closed session", second.Fetch(), 1);
+        Record("released by the closed session", Poll(second), 1);
         Record("version 1", second.Acknowledge(null, (0, 0, [Accept])), 1);
         second.Dispose();
-        Record("released by the closed connection", (member = Open("sessions", "c")).Fetch());
+        Record("released by the closed connection", Poll(member = Open("sessions", "c")));
         Record("closing acknowledgement", member.Acknowledge(request => request.ShareSessionEpoch = -1, (5, 9, [Accept])));
         Record("unknown topic", Open("sessions", "d").Fetch(request => request.Topics[0].TopicId = Unknown));
         Record("unknown partition", Open("sessions", "e").Fetch(request => request.Topics[0].Partitions[0].PartitionIndex = 5));
-        Record("no state", Open("sessions", "f").Fetch(request => request.Topics[0].Partitions[0].PartitionIndex = 1));
+        Record("no state", Poll(Open("sessions", "f"), request => request.Topics[0].Partitions[0].PartitionIndex = 1));
         Record("empty session", (member = Open("sessions", "g")).Fetch(request => (request.Topics, request.MaxWaitMs) = ([], 0)));
         Record("acknowledge for an unknown topic", member.Acknowledge(request => request.Topics[0].TopicId = Unknown, (0, 0, [Accept])));
         Record("acknowledge for an unknown partition",
@@ -127,13 +123,13 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         Record("renewal is disabled", a.Acknowledge(request => request.IsRenewAck = true, (0, 9, [Renew])));
         Record("one good and one bad range", a.Acknowledge(null, (0, 9, [Accept]), (10, 19, [Accept])));
         Record("invalid range in a fetch", a.Fetch(Briefly, (6, 5, [Accept])));
-        Record("summary before the first write", Summary("errors", topics["errors"]), 1);
+        Record("summary before the first write", Summary("errors", _topics["errors"]), 1);
         Record("the good range alone", b.Acknowledge(null, (10, 19, [Accept])));
         Record("accepted twice", b.Acknowledge(null, (10, 19, [Accept])));
         Record("a type for each offset", a.Acknowledge(null, (0, 4, [Accept, Gap, Reject, Release, Accept])));
         Record("below the start offset", a.Acknowledge(null, (0, 1, [Accept])));
-        Record("stored state", Read("errors", topics["errors"], 0), 0);
-        Record("summary", Summary("errors", topics["errors"]), 1);
+        Record("stored state", Read("errors", _topics["errors"], 0), 0);
+        Record("summary", Summary("errors", _topics["errors"]), 1);
     }
 
     private void AcquireModes()
@@ -165,7 +161,7 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         }
 
         Record("all are over the limit", member.Fetch(Briefly));
-        Record("summary", Summary("poison", topics["poison"]), 1);
+        Record("summary", Summary("poison", _topics["poison"]), 1);
     }
 
     private void LockLimit()
@@ -193,12 +189,12 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
             }
         }
 
-        Transcript.Add(("read_committed", FormatAcquired(Open("t", "a").Fetch())));
+        transcript.Steps.Add(("read_committed", FormatAcquired(Open("t", "a").Fetch())));
     }
 
     private void OffsetReset()
     {
-        var topic = topics["reset"] = CreateTopic(_admin, "reset");
+        var topic = _topics["reset"] = CreateTopic(_admin, "reset");
         Produce(_admin, "reset", ["old"], timestampMs: DateTimeOffset.UtcNow.AddHours(-2).ToUnixTimeMilliseconds());
         Produce(_admin, "reset", ["new"]);
         foreach (var (group, reset) in ((string, string)[])[("earliest", "earliest"), ("hour", "by_duration:PT1H")])
@@ -219,11 +215,11 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         Record("release", member.Acknowledge(null, (0, 2, [Release])));
 
         // The new log start is a batch boundary, because Kafka also delivers the deleted records of a batch, and Barnabas does not.
-        var delete = new DeleteRecordsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "trimmed", Partitions = [new() { Offset = 10 }] }] };
+        var delete =
+            new DeleteRecordsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "trimmed", Partitions = [new() { Offset = 10 }] }] };
         Assert.Equal(ErrorCode.None, _admin.Call<DeleteRecordsResponse>(delete, 2).Topics[0].Partitions[0].ErrorCode);
 
-        // Kafka first responds without records.
-        Record("after the deletion", Polling.Retry(() => member.Fetch(), response => FormatAcquired(response) == ""));
+        Record("after the deletion", Poll(member));
     }
 
     private void DeadLetters()
@@ -239,16 +235,20 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         Record("last attempt", member.Fetch());
         Record("release at the limit", member.Acknowledge(null, (2, 2, [Release])));
         Polling.Until(() => GetOffset(_admin, "dlq.letters") == 2, "the second letter");
-        var fetch = new FetchRequest { ReplicaId = -1, Topics = [new() { Topic = "dlq.letters", Partitions = [new() { PartitionMaxBytes = 1 << 20 }] }] };
-        Transcript.Add(("letters", DescribeRecords(_admin.Call<FetchResponse>(fetch, 12).Responses[0].Partitions[0].Records!)));
+        var fetch = new FetchRequest
+        {
+            ReplicaId = -1, Topics = [new() { Topic = "dlq.letters", Partitions = [new() { PartitionMaxBytes = 1 << 20 }] }],
+        };
+        transcript.Steps.Add(("letters", DescribeRecords(_admin.Call<FetchResponse>(fetch, 12).Responses[0].Partitions[0].Records!)));
     }
 
     private void StateApis()
     {
-        var topic = topics["state"] = CreateTopic(_admin, "state");
+        var topic = _topics["state"] = CreateTopic(_admin, "state");
         foreach (var key in (string[])["g", "g:x:0", $":{topic}:0", $"g:{topic}:x"])
         {
-            Record("invalid key", _admin.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [key] }, 6), 6);
+            Record("invalid key",
+                _admin.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [key] }, 6), 6);
         }
 
         var old = new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [$"g:{topic}:0"] };
@@ -312,20 +312,20 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
     /// <summary>Creates a topic with batches of these sizes, and a group of the same name that starts at offset 0.</summary>
     private void Prepare(string name, int[] batches, int partitions, params (string Key, string Value)[] configs)
     {
-        Transcript.Add((name, ""));
-        topics[name] = CreateTopic(_admin, name, partitions);
+        transcript.Steps.Add((name, ""));
+        _topics[name] = CreateTopic(_admin, name, partitions);
         Array.ForEach(batches, count => Produce(_admin, name, Enumerable.Range(0, count).Select(i => $"{i}")));
         if (configs.Length > 0)
         {
             Configure(_admin, name, configs);
         }
 
-        Initialize(_admin, name, topics[name], 0);
+        Initialize(_admin, name, _topics[name], 0);
     }
 
     private ShareSessionClient Open(string group, string member, string? topic = null, short version = 2)
     {
-        _members.Add(new ShareSessionClient(port, group, member, topics[topic ?? group]) { Version = version });
+        _members.Add(new ShareSessionClient(port, group, member, _topics[topic ?? group]) { Version = version });
         return _members[^1];
     }
 
@@ -333,16 +333,21 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
         _admin.Call<InitializeShareGroupStateResponse>(
             new InitializeShareGroupStateRequest
             {
-                GroupId = "state", Topics = [new() { TopicId = topic, Partitions = [new() { StateEpoch = stateEpoch, StartOffset = startOffset }] }],
+                GroupId = "state",
+                Topics = [new() { TopicId = topic, Partitions = [new() { StateEpoch = stateEpoch, StartOffset = startOffset }] }],
             },
             0);
 
     private ReadShareGroupStateResponse Read(string group, Uuid topic, int leaderEpoch) => _admin.Call<ReadShareGroupStateResponse>(
-        new ReadShareGroupStateRequest { GroupId = group, Topics = [new() { TopicId = topic, Partitions = [new() { LeaderEpoch = leaderEpoch }] }] }, 0);
+        new ReadShareGroupStateRequest { GroupId = group,
+            Topics = [new() { TopicId = topic, Partitions = [new() { LeaderEpoch = leaderEpoch }] }] }, 0);
 
     private ReadShareGroupStateSummaryResponse Summary(string group, Uuid topic, int partition = 0, short version = 1) =>
         _admin.Call<ReadShareGroupStateSummaryResponse>(
-            new ReadShareGroupStateSummaryRequest { GroupId = group, Topics = [new() { TopicId = topic, Partitions = [new() { Partition = partition }] }] },
+            new ReadShareGroupStateSummaryRequest
+            {
+                GroupId = group, Topics = [new() { TopicId = topic, Partitions = [new() { Partition = partition }] }],
+            },
             version);
 
     private DeleteShareGroupStateResponse Delete(string group, Uuid topic) => _admin.Call<DeleteShareGroupStateResponse>(
@@ -364,24 +369,7 @@ internal sealed partial class ShareScript(int port, Dictionary<string, Uuid> top
             new WriteShareGroupStateRequest { GroupId = "state", Topics = [new() { TopicId = topic, Partitions = [partition] }] }, 1);
     }
 
-    private void Record(string step, IMessage response, short version = 2)
-    {
-        var json = RecordsField().Replace(
-            MessageJson.ToJson(response, version), found => $"\"batches\":\"{ListBatches(Convert.FromBase64String(Regex.Unescape(found.Groups[1].Value)))}\"");
-        Transcript.Add((step, topics.Aggregate(json, (text, topic) => text.Replace($"{topic.Value}", topic.Key, StringComparison.Ordinal))));
-    }
-
-    private static string ListBatches(ReadOnlySpan<byte> bytes)
-    {
-        var text = new StringBuilder();
-        for (; RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length; bytes = bytes[(int)header.SizeBytes..])
-        {
-            Assert.Equal(header.Crc, BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]));
-            text.Append($"[{header.BaseOffset}-{header.LastOffset}]");
-        }
-
-        return text.ToString();
-    }
+    private void Record(string step, IMessage response, short version = 2) => transcript.Record(step, response, version);
 
     private static string DescribeRecords(ReadOnlySpan<byte> bytes)
     {

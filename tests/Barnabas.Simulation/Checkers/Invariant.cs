@@ -159,7 +159,9 @@ internal enum Invariant
     /// <summary>A share group finishes every record, and only by an acknowledgement or at the delivery limit.</summary>
     EveryRecordFinished,
 
-    /// <summary>A leader gives a record to one member of a share group at a time, and at most as often as the delivery limit allows.</summary>
+    /// <summary>
+    /// A leader gives a record to one member of a share group at a time, and at most as often as the delivery limit allows.
+    /// </summary>
     SingleHolder,
 
     /// <summary>A current leader never delivers a record whose acceptance or rejection was confirmed.</summary>

@@ -51,7 +51,8 @@ internal static class ShareBugs
         IRequestHandler handler, Action<WriteShareGroupStateRequest.PartitionData> rewrite) =>
         new(handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(rewrite)));
 
-    private static RewritingHandler<ShareAcknowledgeRequest> RewriteType(IRequestHandler handler, AcknowledgeType from, AcknowledgeType to) =>
+    private static RewritingHandler<ShareAcknowledgeRequest> RewriteType(
+        IRequestHandler handler, AcknowledgeType from, AcknowledgeType to) =>
         new(handler, message => message.Topics[0].Partitions[0].AcknowledgementBatches.ForEach(
             batch => batch.AcknowledgeTypes = batch.AcknowledgeTypes.ConvertAll(type => type == (sbyte)from ? (sbyte)to : type)));
 }

@@ -86,16 +86,19 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition)
                 var entry = _entries.GetValueOrDefault(offset);
                 if (isReadCommitted && transactions.IsAborted(batch))
                 {
-                    Invariant.TransactionAtomic.Require(entry is null, $"the aborted offset {offset} of partition {partition} was delivered");
+                    Invariant.TransactionAtomic.Require(
+                        entry is null, $"the aborted offset {offset} of partition {partition} was delivered");
                     continue;
                 }
 
                 // The responses of the last deliveries before the limit may have been lost.
                 Invariant.EveryRecordFinished.Require(
                     entry is { MayBeAccepted: true } or { MayBeRejected: true } or { HighestCount: >= ShareWorld.DeliveryLimit - 2 },
-                    $"offset {offset} of partition {partition} is finished after {entry?.HighestCount ?? 0} deliveries and no acknowledgement");
+                    $"offset {offset} of partition {partition} is finished after {entry?.HighestCount ?? 0} deliveries and no "
+                        + $"acknowledgement");
                 Invariant.DeadLetterWritten.Require(
-                    letters is null || entry!.MayBeAccepted || letters.Contains(value), $"offset {offset} of partition {partition} has no dead letter");
+                    letters is null || entry!.MayBeAccepted || letters.Contains(value),
+                    $"offset {offset} of partition {partition} has no dead letter");
             }
         }
     }

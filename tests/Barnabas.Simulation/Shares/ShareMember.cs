@@ -54,7 +54,8 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
         {
             GroupId = ShareWorld.Group, MemberId = ToString(), ShareSessionEpoch = _epoch++, MaxWaitMs = _held.Count > 0 ? 0 : 300,
             MinBytes = 1, MaxBytes = 50 + Random.Next(3_000), MaxRecords = 1 + Random.Next(20), BatchSize = 5,
-            ShareAcquireMode = (sbyte)Random.Next(2), Topics = [new() { TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition }] }],
+            ShareAcquireMode = (sbyte)Random.Next(2),
+            Topics = [new() { TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition }] }],
         };
         Send<ShareFetchResponse>(_node, request, response =>
         {
@@ -64,7 +65,8 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
                 var batches = LoggedBatch.Read(result.Records, ToString());
                 foreach (var range in result.AcquiredRecords)
                 {
-                    World.Log($"{this} acquires {range.FirstOffset}-{range.LastOffset} of partition {partition}, delivery {range.DeliveryCount}");
+                    World.Log(
+                        $"{this} acquires {range.FirstOffset}-{range.LastOffset} of partition {partition}, delivery {range.DeliveryCount}");
                     for (var offset = range.FirstOffset; offset <= range.LastOffset; offset++)
                     {
                         var batch = batches.Find(batch => batch.BaseOffset <= offset && offset <= batch.LastOffset);
@@ -98,7 +100,10 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
         var request = new ShareAcknowledgeRequest
         {
             GroupId = ShareWorld.Group, MemberId = ToString(), ShareSessionEpoch = isClosing ? -1 : _epoch++, IsRenewAck = true,
-            Topics = [new() { TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition, AcknowledgementBatches = batches }] }],
+            Topics = [new()
+            {
+                TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition, AcknowledgementBatches = batches }],
+            }],
         };
         Send<ShareAcknowledgeResponse>(_node, request, response =>
         {
@@ -119,7 +124,8 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
     }
 
     // Null leaves the record to its lock timeout.
-    private AcknowledgeType? Decide(bool isMarker) => isMarker ? AcknowledgeType.Gap : !World.IsWriting ? AcknowledgeType.Accept : Random.Next(100) switch
+    private AcknowledgeType? Decide(bool isMarker) =>
+        isMarker ? AcknowledgeType.Gap : !World.IsWriting ? AcknowledgeType.Accept : Random.Next(100) switch
     {
         < 75 => AcknowledgeType.Accept,
         < 85 => AcknowledgeType.Release,
@@ -133,8 +139,10 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
     {
         Invariant.SingleHolder.Require(error != ErrorCode.None || overlap is null, $"{overlap}");
         Invariant.ExpectedErrors.Require(
-            error is null or ErrorCode.None or ErrorCode.ShareSessionNotFound && partitionError is ErrorCode.None or ErrorCode.NotLeaderOrFollower
-                or ErrorCode.InvalidRecordState or ErrorCode.InvalidRequest or ErrorCode.UnknownTopicOrPartition or ErrorCode.CoordinatorNotAvailable,
+            error is null or ErrorCode.None or ErrorCode.ShareSessionNotFound
+                && partitionError is ErrorCode.None or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.InvalidRecordState or ErrorCode.InvalidRequest or ErrorCode.UnknownTopicOrPartition
+                or ErrorCode.CoordinatorNotAvailable,
             $"{this} on node {_node}: {error}, {partitionError}");
         if (error == ErrorCode.None && partitionError == ErrorCode.None)
         {

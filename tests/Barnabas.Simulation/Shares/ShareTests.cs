@@ -6,8 +6,8 @@ using Xunit.Abstractions;
 namespace Barnabas.Simulation.Shares;
 
 /// <summary>
-/// Runs a share group on whole clusters under faults. Every record must be accepted or archived in the end, be held by one member at a time,
-/// and not be delivered after its acknowledgement was confirmed.
+/// Runs a share group on whole clusters under faults. Every record must be accepted or archived in the end, be held by one member at a
+/// time, and not be delivered after its acknowledgement was confirmed.
 /// </summary>
 public sealed class ShareTests(ITestOutputHelper output)
 {

@@ -94,7 +94,8 @@ internal sealed class ShareWorld
             for (var position = -1L; position < FindLeader(WholeClusterWorld.Topic, partition)?.View.LogEndOffset || position < 0;)
             {
                 var before = position;
-                Cluster.RunUntil(() => (position = GetFinishedEnd(partition)) > before, $"the records of partition {partition} are finished");
+                Cluster.RunUntil(
+                    () => (position = GetFinishedEnd(partition)) > before, $"the records of partition {partition} are finished");
             }
 
             var letters = _hasDeadLetters ? ReadLog(DeadLetterTopic, 0).SelectMany(batch => batch.Values).ToHashSet() : null;
@@ -126,7 +127,8 @@ internal sealed class ShareWorld
         };
         if (_hasDeadLetters)
         {
-            (settings["errors.deadletterqueue.topic.name"], settings["errors.deadletterqueue.copy.record.enable"]) = (DeadLetterTopic, "true");
+            (settings["errors.deadletterqueue.topic.name"], settings["errors.deadletterqueue.copy.record.enable"]) =
+                (DeadLetterTopic, "true");
             var topic = new CreateTopicsRequest.CreatableTopic { Name = DeadLetterTopic, NumPartitions = 1, ReplicationFactor = 3 };
             topic.Configs.Add(new() { Name = "errors.deadletterqueue.group.enable", Value = "true" });
             Cluster.SendAndWait<CreateTopicsResponse>(
@@ -134,13 +136,16 @@ internal sealed class ShareWorld
             Cluster.SendAndWait<UpdateFeaturesResponse>(
                 new UpdateFeaturesRequest
                 {
-                    TimeoutMs = 10_000, FeatureUpdates = [new() { Feature = SupportedFeatures.ShareVersion, MaxVersionLevel = 2, UpgradeType = 1 }],
+                    TimeoutMs = 10_000,
+                    FeatureUpdates = [new() { Feature = SupportedFeatures.ShareVersion, MaxVersionLevel = 2, UpgradeType = 1 }],
                 },
                 reply => reply.ErrorCode);
         }
 
-        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = (sbyte)ConfigKind.Group, ResourceName = Group };
-        resource.Configs.AddRange(settings.Select(entry => new IncrementalAlterConfigsRequest.AlterableConfig { Name = entry.Key, Value = entry.Value }));
+        var resource =
+            new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = (sbyte)ConfigKind.Group, ResourceName = Group };
+        resource.Configs.AddRange(
+            settings.Select(entry => new IncrementalAlterConfigsRequest.AlterableConfig { Name = entry.Key, Value = entry.Value }));
         Cluster.SendAndWait<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest { Resources = [resource] }, reply => reply.Responses[0].ErrorCode);
     }
@@ -151,22 +156,28 @@ internal sealed class ShareWorld
         for (var partition = 0; partition < Ledgers.Length; partition++)
         {
             Cluster.Hosts[partition].Node!.ShareState.Send(
-                ShareStateRequest.Initialize(new(Group, Cluster.TopicId, partition), stateEpoch: 1, startOffset: 0), result => results.Add(result.Error));
+                ShareStateRequest.Initialize(new(Group, Cluster.TopicId, partition), stateEpoch: 1, startOffset: 0),
+                result => results.Add(result.Error));
         }
 
         Cluster.RunUntil(() => results.Count == Ledgers.Length && Cluster.AreInSync(), "the share partitions are initialized");
-        Invariant.ExpectedErrors.Require(results.TrueForAll(error => error == ErrorCode.None), $"initialization: {string.Join(' ', results)}");
+        Invariant.ExpectedErrors.Require(
+            results.TrueForAll(error => error == ErrorCode.None), $"initialization: {string.Join(' ', results)}");
     }
 
     private Replica? FindLeader(string topic, int partition) =>
-        Cluster.GetReplicas(partition, topic).Where(replica => replica.CheckLeader(-1) == ErrorCode.None).MaxBy(replica => replica.State.LeaderEpoch);
+        Cluster.GetReplicas(partition, topic).Where(replica => replica.CheckLeader(-1) == ErrorCode.None)
+            .MaxBy(replica => replica.State.LeaderEpoch);
 
-    /// <summary>Returns the offset below which the stored state has only finished records, or -1 while its coordinator is not ready.</summary>
+    /// <summary>
+    /// Returns the offset below which the stored state has only finished records, or -1 while its coordinator is not ready.
+    /// </summary>
     private long GetFinishedEnd(int partition)
     {
         var key = new SharePartitionKey(Group, Cluster.TopicId, partition);
         var coordinator = FindLeader(SharePartitionKey.StateTopic, CoordinatorPartition.GetPartition(key.ToString(), 2))?.StateMachine;
-        if (coordinator is not PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: { State: StateMachineStatus.Active } host })
+        if (coordinator
+            is not PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: { State: StateMachineStatus.Active } host })
         {
             return -1;
         }

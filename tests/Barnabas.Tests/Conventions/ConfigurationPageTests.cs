@@ -15,6 +15,7 @@ public sealed class ConfigurationPageTests
         "controller.quorum.fetch.timeout.ms", "controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
         "delegation.token.expiry.check.interval.ms", "metadata.log.segment.bytes", "replica.fetch.backoff.ms", "replica.fetch.max.bytes",
         "replica.fetch.min.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "replica.socket.timeout.ms",
+        "share.coordinator.write.timeout.ms",
     ];
 
     /// <summary>Keys that are read but have no effect: no scope is required of a signed token.</summary>

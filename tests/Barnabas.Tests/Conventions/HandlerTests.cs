@@ -9,11 +9,13 @@ namespace Barnabas.Tests.Conventions;
 /// <summary>Checks that each API has one handler, in a file of the same name, and that every handler is registered.</summary>
 public sealed class HandlerTests
 {
+    // A generic handler serves several APIs, whose registration the page of APIs shows.
     private static readonly (string Path, string Class)[] Handlers =
     [
         .. from file in Sources.CSharp("src/Barnabas.Broker/Handlers")
            from type in file.Tree.DescendantNodes().OfType<ClassDeclarationSyntax>()
            where type.Identifier.Text.EndsWith("Handler", StringComparison.Ordinal) && !type.Modifiers.Any(SyntaxKind.AbstractKeyword)
+               && type.TypeParameterList is null
            select (file.Path, type.Identifier.Text),
     ];
 

@@ -89,7 +89,7 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         JoinStreams("b");
         Assert.Equal(2, CountStandbyTasks());
         Assert.EndsWith("less than or equal to 1", Alter("streams.num.standby.replicas", "2"));
-        Assert.EndsWith("Registered assignors are: [sticky]", Alter("streams.assignor.name", "other"));
+        Assert.EndsWith("The only assignor is sticky.", Alter("streams.assignor.name", "other"));
         Assert.Null(Alter("streams.num.standby.replicas", "0"));
         JoinStreams("a");
         Assert.Equal(0, CountStandbyTasks());
@@ -99,13 +99,23 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
     }
 
     [Fact]
+    [ConfigKey("streams.acceptable.recovery.lag"), ConfigKey("streams.task.offset.interval.ms")]
+    public async Task Members_receive_the_settings_for_their_task_offsets()
+    {
+        await Start();
+        Assert.Null(Alter("streams.acceptable.recovery.lag", "7"));
+        Assert.Null(Alter("streams.task.offset.interval.ms", "20000"));
+        Assert.True(JoinStreams("a") is { AcceptableRecoveryLag: 7, TaskOffsetIntervalMs: 20_000 });
+    }
+
+    [Fact]
     public async Task Failed_creation_of_an_internal_topic_is_reported_to_the_members()
     {
         await Start();
         var join = StreamsFixture.CreateJoin("a");
         join.Topology!.Subtopologies[1].StateChangelogTopics[0].TopicConfigs[0].Value = "invalid";
         await TestServer.Until(() => _client.Call<StreamsGroupHeartbeatResponse>(join, 1).Status!
-            .Exists(status => status.StatusDetail.Contains("; Creation failed: changelog (", StringComparison.Ordinal)));
+            .Exists(status => status.StatusDetail.Contains("could not create changelog (", StringComparison.Ordinal)));
     }
 
     [Theory]

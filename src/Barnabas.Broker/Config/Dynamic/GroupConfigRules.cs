@@ -3,7 +3,7 @@ using Barnabas.Cluster.Groups.Streams;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
-/// <summary>Validates a group's configuration against the broker's bounds, with the messages of Kafka 4.4. Stateless.</summary>
+/// <summary>Validates a group's configuration against the broker's bounds. Stateless.</summary>
 internal static class GroupConfigRules
 {
     private const string Backoff = "share.release.backoff.ms", MaxBackoff = "share.release.backoff.max.ms";
@@ -39,11 +39,11 @@ internal static class GroupConfigRules
     private static string? ValidateValue(BrokerConfig broker, ConfigKey key, string value) => key.Name switch
     {
         "errors.deadletterqueue.topic.name" when value.StartsWith("__", StringComparison.Ordinal) =>
-            $"{key.Name}: DLQ topic name must not start with '__'",
+            $"{key.Name} must not name an internal topic, which starts with two underscores.",
         "streams.assignor.name" when value != StreamsGroupConfig.AssignorName =>
-            $"{key.Name} '{value}' is not a registered task assignor. Registered assignors are: [{StreamsGroupConfig.AssignorName}]",
+            $"{key.Name} is '{value}'. The only assignor is {StreamsGroupConfig.AssignorName}.",
         "streams.rack.aware.assignment.tags" when ConfigRules.Items(value) is var tags && tags.Distinct().Count() < tags.Length =>
-            $"{key.Name} must not contain duplicate tag keys.",
+            $"{key.Name} lists a tag twice.",
         _ => key.Type == ConfigType.Int ? ValidateBounds(broker, key.Name, Parse(value)) : null,
     };
 

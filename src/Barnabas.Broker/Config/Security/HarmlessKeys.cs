@@ -12,18 +12,12 @@ internal static class HarmlessKeys
             "Share and streams groups",
             "Barnabas uses its built-in assignors and share coordinator. Like Kafka 4.4, it assigns no warm-up tasks.",
             """
-            errors.deadletterqueue.auto.create.topics.enable errors.deadletterqueue.group.enable errors.deadletterqueue.topic.name.prefix
-            group.share.assignor.offload.enable group.share.assignors group.share.dlq.manager.class.name group.share.max.share.sessions
-            group.share.persister.class.name group.streams.assignor.offload.enable group.streams.assignors group.streams.max.warmup.replicas
+            group.share.assignor.offload.enable group.share.assignors group.share.dlq.manager.class.name group.share.persister.class.name
+            group.streams.assignor.offload.enable group.streams.assignors group.streams.max.warmup.replicas
             group.streams.num.warmup.replicas group.streams.topology.description.plugin.class share.assignor.offload.enable
-            share.coordinator.append.linger.ms share.coordinator.cached.buffer.max.bytes
-            share.coordinator.cold.partition.snapshot.interval.ms share.coordinator.load.buffer.size
-            share.coordinator.snapshot.update.records.per.snapshot share.coordinator.state.topic.compression.codec
-            share.coordinator.state.topic.min.isr share.coordinator.state.topic.num.partitions
-            share.coordinator.state.topic.prune.interval.ms share.coordinator.state.topic.replication.factor
-            share.coordinator.state.topic.segment.bytes share.coordinator.threads share.coordinator.write.timeout.ms
-            share.fetch.purgatory.purge.interval.requests streams.acceptable.recovery.lag streams.assignor.offload.enable
-            streams.num.warmup.replicas streams.task.offset.interval.ms
+            share.coordinator.append.linger.ms share.coordinator.cached.buffer.max.bytes share.coordinator.load.buffer.size
+            share.coordinator.state.topic.compression.codec share.coordinator.threads share.fetch.purgatory.purge.interval.requests
+            streams.assignor.offload.enable streams.num.warmup.replicas
             """),
         (
             "Tiered storage",

@@ -16,8 +16,6 @@ namespace Barnabas.Broker.Handlers.Groups;
 internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinators, StreamsTopicCreator topics)
     : MessageHandler<StreamsGroupHeartbeatRequest>(ApiKey.StreamsGroupHeartbeat)
 {
-    private const int MaxNamedFailures = 3, MaxNamedDenials = 20;
-
     /// <inheritdoc/>
     protected override void Handle(Request request, StreamsGroupHeartbeatRequest message)
     {
@@ -44,9 +42,9 @@ internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinator
 
                 // The next heartbeat reports a failure, and the one after it retries.
                 status.StatusDetail += denied.Count > 0
-                    ? $"; Unauthorized to CREATE on topics {Summarize(denied, ",", MaxNamedDenials)}."
+                    ? $" The member lacks the Create permission for {StreamsStatus.Summarize(denied)}."
                     : topics.Create(result.MissingTopics, caller, retryMs: 2L * result.Response.HeartbeatIntervalMs) is [_, ..] failures
-                        ? $"; Creation failed: {Summarize(failures, ", ", MaxNamedFailures)}."
+                        ? $" The broker could not create {StreamsStatus.Summarize(failures)}."
                         : "";
             }
 
@@ -54,7 +52,4 @@ internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinator
         });
         coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
-
-    private static string Summarize(List<string> items, string separator, int limit) =>
-        string.Join(separator, items.Take(limit)) + (items.Count > limit ? $" and {items.Count - limit} more" : "");
 }

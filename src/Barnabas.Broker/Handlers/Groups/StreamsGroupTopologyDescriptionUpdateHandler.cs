@@ -15,6 +15,6 @@ internal sealed class StreamsGroupTopologyDescriptionUpdateHandler()
         request.Complete(new StreamsGroupTopologyDescriptionUpdateResponse
         {
             ErrorCode = ErrorCode.UnsupportedVersion,
-            ErrorMessage = "The broker has no streams group topology description plugin configured.",
+            ErrorMessage = "Barnabas does not store topology descriptions.",
         });
 }

@@ -9,7 +9,8 @@ using Barnabas.Cluster.Shares.Delivery;
 namespace Barnabas.Broker.Handlers.Shares;
 
 /// <summary>Connects a <see cref="ShareCall"/> to its network request. Owned by the connection's loop, then by the shard's loop.</summary>
-internal abstract class ShareRequest(Request request, ShareShard shard, PartitionFinder partitions, string groupId, string memberId, int epoch)
+internal abstract class ShareRequest(
+    Request request, ShareShard shard, PartitionFinder partitions, string groupId, string memberId, int epoch)
     : ShareCall(shard, groupId, memberId, epoch), ICancelListener
 {
     private const int MaxMemberIdLength = 36;
@@ -31,8 +32,9 @@ internal abstract class ShareRequest(Request request, ShareShard shard, Partitio
     /// <summary>Returns the error for a request that cannot refer to any session.</summary>
     public static ShareError Validate(BrokerShares shares, string? groupId, string? memberId) =>
         !shares.IsEnabled ? new(ErrorCode.UnsupportedVersion)
-        : groupId is null ? new(ErrorCode.InvalidRequest, "Invalid group id in the request.")
-        : memberId is not { Length: > 0 and <= MaxMemberIdLength } ? new(ErrorCode.InvalidRequest, "Invalid member id in the request.")
+        : groupId is null ? new(ErrorCode.InvalidRequest, "The request has no group ID.")
+        : memberId is not { Length: > 0 and <= MaxMemberIdLength }
+            ? new(ErrorCode.InvalidRequest, $"The member ID must have 1 to {MaxMemberIdLength} characters.")
         : default;
 
     /// <summary>Adds a batch of acknowledgements. An invalid batch fails all acknowledgements of its partition.</summary>

@@ -59,7 +59,7 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, ReplicaTabl
             }
         }
 
-        return new GroupLag(group.GroupId, group.MemberCount, partitions);
+        return new GroupLag(group.GroupId, group.Type, group.State, group.MemberCount, partitions);
     }
 
     private static async Task<IReadOnlyList<GroupPositions>> ListPositionsAsync(Replica replica, CancellationToken cancellationToken)

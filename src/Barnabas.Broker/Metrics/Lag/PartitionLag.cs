@@ -44,4 +44,4 @@ internal sealed class PartitionLag(ConsumedPartition partition, long committed)
 }
 
 /// <summary>A group with its positions in existing partitions, ordered by topic and partition. Immutable.</summary>
-internal sealed record GroupLag(string GroupId, int MemberCount, IReadOnlyList<PartitionLag> Partitions);
+internal sealed record GroupLag(string GroupId, string Type, string State, int MemberCount, IReadOnlyList<PartitionLag> Partitions);

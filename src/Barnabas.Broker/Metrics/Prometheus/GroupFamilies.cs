@@ -39,15 +39,18 @@ internal static class GroupFamilies
     /// <summary>Returns one writer per metric family, so that the caller can flush between families.</summary>
     public static IEnumerable<Action<PrometheusText>> GetWriters(GroupSamples groups) =>
     [
-        text => new MetricFamily<(MetricLabels Labels, int Count)>(
-            "kafka_consumergroup_members", MetricKind.Gauge, m => m.Count,
-            "Number of members in the group").Write(text, groups.Members, m => m.Labels),
+        CountWriter("kafka_consumergroup_members", groups.Members, "Number of members in the group"),
+        CountWriter("barnabas_groups", groups.States, "Number of groups of a type in a state"),
         .. Writers(PartitionFamilies, groups.Partitions, g => g.Labels),
         .. Writers(TopicFamilies, groups.Topics, g => g.Labels),
         .. Writers(LagExporterPartitionFamilies, groups.Partitions, g => g.LagExporterLabels),
         .. Writers(LagExporterTopicFamilies, groups.Topics, g => g.LagExporterLabels),
         .. Writers(LagExporterGroupFamilies, groups.Groups, g => g.LagExporterLabels),
     ];
+
+    private static Action<PrometheusText> CountWriter(string name, IReadOnlyList<(MetricLabels Labels, int Count)> counts, string help) =>
+        text => new MetricFamily<(MetricLabels Labels, int Count)>(name, MetricKind.Gauge, each => each.Count, help)
+            .Write(text, counts, each => each.Labels);
 
     private static IEnumerable<Action<PrometheusText>> Writers(
         MetricFamily<GroupSample>[] families, IReadOnlyList<GroupSample> samples, Func<GroupSample, MetricLabels> getLabels) =>

@@ -15,8 +15,8 @@ internal sealed record GroupSample(
 
 /// <summary>The group samples of one scrape. Immutable.</summary>
 internal sealed record GroupSamples(
-    IReadOnlyList<(MetricLabels Labels, int Count)> Members, IReadOnlyList<GroupSample> Partitions, IReadOnlyList<GroupSample> Topics,
-    IReadOnlyList<GroupSample> Groups);
+    IReadOnlyList<(MetricLabels Labels, int Count)> Members, IReadOnlyList<(MetricLabels Labels, int Count)> States,
+    IReadOnlyList<GroupSample> Partitions, IReadOnlyList<GroupSample> Topics, IReadOnlyList<GroupSample> Groups);
 
 /// <summary>Converts the lag of groups to samples with Kafka's numbers, which count transaction markers. Immutable.</summary>
 internal sealed class GroupSampleFactory(string clusterId)
@@ -38,7 +38,9 @@ internal sealed class GroupSampleFactory(string clusterId)
         }
 
         var members = groups.ConvertAll(group => (MetricLabels.Create(("consumergroup", group.GroupId)), group.MemberCount));
-        return new GroupSamples(members, partitionSamples, topicSamples, groupSamples);
+        var states = groups.CountBy(group => (group.Type, group.State))
+            .Select(each => (MetricLabels.Create(("type", each.Key.Type), ("state", each.Key.State)), each.Value));
+        return new GroupSamples(members, [.. states], partitionSamples, topicSamples, groupSamples);
     }
 
     // If the leader did not respond, the high watermark of a follower on this broker is a close approximation.

@@ -91,7 +91,9 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             _scrapeLock.Release();
         }
 
-        var shares = dependencies.Broker is null ? [] : await ShareFamilies.ReadAsync(dependencies.Broker, image.Topics).ConfigureAwait(false);
+        var shares = dependencies.Broker is null
+            ? []
+            : await ShareFamilies.ReadAsync(dependencies.Broker, image.Topics).ConfigureAwait(false);
         foreach (var write in (IEnumerable<Action<PrometheusText>>)
             [.. Families(image), .. dependencies.Broker is { } host ? BrokerFamilies(host, image, partitions, groups!) : [], .. shares])
         {

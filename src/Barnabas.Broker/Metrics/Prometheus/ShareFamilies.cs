@@ -29,9 +29,11 @@ internal static class ShareFamilies
         Counter("barnabas_share_rejected_total", p => p.Counts.Rejected, "Number of records that consumers have rejected"),
         Counter("barnabas_share_renewed_total", p => p.Counts.Renewed, "Number of record locks that consumers have renewed"),
         Counter("barnabas_share_lock_timeouts_total", p => p.Counts.TimedOut, "Number of record locks that have expired"),
-        Counter("barnabas_share_delivery_limit_reached_total", p => p.Counts.OverLimit, "Number of records archived at the delivery count limit"),
+        Counter("barnabas_share_delivery_limit_reached_total", p => p.Counts.OverLimit,
+            "Number of records archived at the delivery count limit"),
         Counter("barnabas_share_dead_letters_total", p => p.Counts.DeadLetters, "Number of records written to the dead-letter topic"),
-        Counter("barnabas_share_dead_letters_dropped_total", p => p.Counts.DroppedLetters, "Number of records whose dead letter could not be written"),
+        Counter("barnabas_share_dead_letters_dropped_total", p => p.Counts.DroppedLetters,
+            "Number of records whose dead letter could not be written"),
     ];
 
     /// <summary>Returns one writer per metric family. There are none on a broker without share groups.</summary>
@@ -46,7 +48,8 @@ internal static class ShareFamilies
         if (broker.Shares.SessionSlots.Used is > 0 and var sessions)
         {
             var partitions = await CollectAsync<SharePartitionStatus>(broker.Shares.ListPartitions).ConfigureAwait(false);
-            var family = new MetricFamily<int>("barnabas_share_sessions", MetricKind.Gauge, count => count, "Number of open share sessions");
+            var family =
+                new MetricFamily<int>("barnabas_share_sessions", MetricKind.Gauge, count => count, "Number of open share sessions");
             writers.Add(text => family.Write(text, [sessions], _ => MetricLabels.None));
             writers.AddRange(Families.Select(each => new Action<PrometheusText>(
                 text => each.Write(text, partitions, p => CreateLabels(p.GroupId, p.Partition.Topic, p.Partition.Partition)))));
@@ -60,14 +63,17 @@ internal static class ShareFamilies
         var positions = (await CollectAsync<SharePosition>(broker.ShareCoordinators.ListPositions).ConfigureAwait(false))
             .FindAll(position => topics.Find(position.Key.TopicId)?.Find(position.Key.Partition) is not null);
         long? GetLocalEnd(SharePosition position) =>
-            broker.Replicas.Find(position.Key.TopicId, position.Key.Partition) is { State.IsLeader: true } replica ? replica.View.HighWatermark : null;
+            broker.Replicas.Find(position.Key.TopicId, position.Key.Partition) is { State.IsLeader: true } replica
+                ? replica.View.HighWatermark
+                : null;
         var remoteEnds = await broker.Leaders.GetBoundsAsync(positions.Where(position => GetLocalEnd(position) is null)
             .Select(position => (position.Key.TopicId, position.Key.Partition)).Distinct()
             .Select(key => new ConsumedPartition(topics.Find(key.TopicId)!, key.Partition))).ConfigureAwait(false);
         return positions.ConvertAll(position =>
         {
             var (topic, partition) = (topics.Find(position.Key.TopicId)!.Name, position.Key.Partition);
-            var end = GetLocalEnd(position) ?? (remoteEnds.TryGetValue((topic, partition), out var remote) ? remote.HighWatermark : double.NaN);
+            var end = GetLocalEnd(position)
+                ?? (remoteEnds.TryGetValue((topic, partition), out var remote) ? remote.HighWatermark : double.NaN);
             return (CreateLabels(position.Key.GroupId, topic, partition), Math.Max(0, end - position.FinishedCount));
         });
     }

@@ -63,10 +63,8 @@ internal static class ShareGroupRules
                 }));
             }
 
-            response.Groups.AddRange(denied.Select(group => new OffsetsResponse.DescribeShareGroupOffsetsResponseGroup
-            {
-                GroupId = group.GroupId, ErrorCode = GroupDenied, ErrorMessage = Denials.GetMessage(GroupDenied),
-            }));
+            response.Groups.AddRange(denied.Select(
+                group => new OffsetsResponse.DescribeShareGroupOffsetsResponseGroup { GroupId = group.GroupId, ErrorCode = GroupDenied }));
         });
     }
 

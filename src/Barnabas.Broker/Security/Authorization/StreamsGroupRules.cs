@@ -10,9 +10,6 @@ using DescribedGroup = StreamsGroupDescribeResponse.DescribedGroup;
 /// <summary>The authorization rules for streams group requests. Stateless.</summary>
 internal static class StreamsGroupRules
 {
-    // This is Kafka's message.
-    private const string HiddenTopics = "The described group uses topics that the client is not authorized to describe.";
-
     /// <summary>A heartbeat requires Read on the group and Describe on each topic of its topology. The handler authorizes Create.</summary>
     public static RequestAuthorization Heartbeat(Permissions permissions, StreamsGroupHeartbeatRequest request) =>
         GroupRules.AuthorizeMember(
@@ -40,7 +37,7 @@ internal static class StreamsGroupRules
                 .Concat(each.RepartitionSourceTopics.Concat(each.StateChangelogTopics).Select(topic => topic.Name)));
             return GroupRules.MayDescribe(permissions, topics) ? group
                 : new DescribedGroup { GroupId = group.GroupId, ErrorCode = ErrorCode.TopicAuthorizationFailed,
-                    ErrorMessage = HiddenTopics };
+                    ErrorMessage = GroupRules.HiddenTopics };
         }
     }
 }

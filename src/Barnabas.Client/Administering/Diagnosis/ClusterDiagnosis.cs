@@ -200,6 +200,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
         {
             "__consumer_offsets" => ("offsets.topic.replication.factor", "consumer groups"),
             "__transaction_state" => ("transaction.state.log.replication.factor", "transactions"),
+            "__share_group_state" => ("share.coordinator.state.topic.replication.factor", "share groups"),
             _ => (null, null),
         };
         if (key is null || !(replicas < cluster.Brokers.Count))

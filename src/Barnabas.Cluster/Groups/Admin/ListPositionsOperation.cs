@@ -7,8 +7,8 @@ namespace Barnabas.Cluster.Groups.Admin;
 /// <summary>A group's committed offset for one partition: the next record to read. Immutable.</summary>
 public readonly record struct GroupPosition(string Topic, int Partition, long Offset);
 
-/// <summary>A group's member count and committed offsets, ordered by topic and partition. Immutable.</summary>
-public sealed record GroupPositions(string GroupId, int MemberCount, IReadOnlyList<GroupPosition> Positions);
+/// <summary>A group's type, state, member count and committed offsets, ordered by topic and partition. Immutable.</summary>
+public sealed record GroupPositions(string GroupId, string Type, string State, int MemberCount, IReadOnlyList<GroupPosition> Positions);
 
 /// <summary>
 /// Lists one coordinator's groups with their committed offsets, for monitoring. Created on any thread, then owned by the coordinator's
@@ -33,7 +33,7 @@ public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>>
                 }
             }
 
-            groups.Add(new GroupPositions(group.Id, group.MemberCount, positions));
+            groups.Add(new GroupPositions(group.Id, group.Type, group.StateName, group.MemberCount, positions));
         }
 
         Response = groups;

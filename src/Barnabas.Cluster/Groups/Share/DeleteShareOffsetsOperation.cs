@@ -46,7 +46,7 @@ public sealed class DeleteShareOffsetsOperation(DeleteShareGroupOffsetsRequest r
             var (code, message) = ShareOffsetErrors.UnknownPartition;
             _rejected.Add(new ResponseTopic
             {
-                TopicName = name, ErrorCode = code, ErrorMessage = topic is null ? message : "There is no offset information to delete.",
+                TopicName = name, ErrorCode = code, ErrorMessage = topic is null ? message : "The group has no offsets for this topic.",
             });
         }
 

@@ -30,8 +30,8 @@ public sealed class ShareHeartbeatOperation(
         _error = MemberIdChecks.Validate(request.GroupId, request.MemberId, null, request.RackId) ?? request switch
         {
             { MemberEpoch: 0, SubscribedTopicNames: null or [] } =>
-                GroupError.Invalid("SubscribedTopicNames must be set in first request."),
-            { MemberEpoch: < GroupMember.LeaveEpoch } => GroupError.Invalid("MemberEpoch is invalid."),
+                GroupError.Invalid("A joining member must subscribe to at least one topic."),
+            { MemberEpoch: < GroupMember.LeaveEpoch } => GroupError.Invalid("The member epoch must be -1 or higher."),
             _ => null,
         };
         return _error?.Error ?? ErrorCode.None;
@@ -46,8 +46,7 @@ public sealed class ShareHeartbeatOperation(
         {
             ShareGroup group => isLeaving ? Leave(group, turn) : HandleHeartbeat(group, turn),
             null when request.MemberEpoch == 0 => HandleHeartbeat(new ShareGroup(request.GroupId), turn),
-            _ => CreateRejection(
-                GroupError.NotFound(stateMachine, request.GroupId, ShareGroup.TypeName, isLeaving ? "Group" : "Share group")),
+            _ => CreateRejection(GroupError.NotFound(stateMachine, request.GroupId, ShareGroup.TypeName)),
         };
     }
 

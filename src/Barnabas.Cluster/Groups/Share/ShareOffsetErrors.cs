@@ -2,20 +2,20 @@ using Barnabas.Base;
 
 namespace Barnabas.Cluster.Groups.Share;
 
-/// <summary>The errors of the requests that change a share group's offsets, with Kafka's messages. Stateless.</summary>
+/// <summary>The errors of the requests that change a share group's offsets. Stateless.</summary>
 public static class ShareOffsetErrors
 {
     internal static (ErrorCode Error, string? Message) UnknownPartition =>
         (ErrorCode.UnknownTopicOrPartition, GetMessage(ErrorCode.UnknownTopicOrPartition));
 
-    /// <summary>Returns Kafka's message for an error, or null if clients need none.</summary>
+    /// <summary>Returns the message for an error, or null if clients need none.</summary>
     public static string? GetMessage(ErrorCode error) => error switch
     {
-        ErrorCode.UnknownTopicOrPartition => "This server does not host this topic-partition.",
-        ErrorCode.InvalidGroupId => "The group id is invalid.",
-        ErrorCode.NonEmptyGroup => "The group is not empty.",
-        ErrorCode.NotCoordinator => "This is not the correct coordinator.",
-        ErrorCode.CoordinatorNotAvailable => "The coordinator is not available.",
+        ErrorCode.UnknownTopicOrPartition => "The topic or the partition does not exist.",
+        ErrorCode.InvalidGroupId => "The group ID must not be empty.",
+        ErrorCode.NonEmptyGroup => "The group has members. Stop its consumers first.",
+        ErrorCode.NotCoordinator => "Another broker coordinates the group.",
+        ErrorCode.CoordinatorNotAvailable => "The group has no coordinator at the moment.",
         _ => null,
     };
 

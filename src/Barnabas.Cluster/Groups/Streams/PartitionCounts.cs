@@ -41,14 +41,13 @@ internal sealed class PartitionCounts(StreamsTopology topology, MetadataImage im
         {
             if (writers.RemoveAll(TryDecideOutputs) == 0)
             {
-                return "Failed to compute number of partitions for all repartition topics. There may be loops in the topology that "
-                    + "cannot be resolved.";
+                return "The partition counts of the repartition topics cannot be derived, because they depend on each other.";
             }
         }
 
-        return repartitionTopics.TrueForAll(topic => _decided.ContainsKey(topic.Name)) ? null
-            : "Failed to compute number of partitions for all repartition topics, because a repartition source topic is never used as a "
-                + "sink topic.";
+        return repartitionTopics.Find(topic => !_decided.ContainsKey(topic.Name)) is { } unwritten
+            ? $"The repartition topic {unwritten.Name} has no partition count, and no subtopology writes to it."
+            : null;
     }
 
     /// <summary>Aligns the repartition topics of each copartition group. Returns a message if the counts cannot agree.</summary>
@@ -105,15 +104,14 @@ internal sealed class PartitionCounts(StreamsTopology topology, MetadataImage im
         if (leading.Count > 1)
         {
             var named = (sources.Count > 0 ? sources : repartitions).Distinct().Order(StringComparer.Ordinal);
-            return "Following topics do not have the same number of partitions: "
-                + $"[{{{string.Join(", ", named.Select(topic => $"{topic}={GetCount(topic)}"))}}}]";
+            return "Copartitioned topics must have equal partition counts, but "
+                + $"{string.Join(", ", named.Select(topic => $"{topic} has {GetCount(topic)}"))}.";
         }
 
         var count = leading.Count == 1 ? leading[0] : repartitions.Max(GetCount);
         if (repartitions.Find(topic => _fixed.Contains(topic) && GetCount(topic) != count) is { } different)
         {
-            return $"Number of partitions [{GetCount(different)}] of repartition topic [{different}] doesn't match number of partitions "
-                + $"[{count}] of the source topic.";
+            return $"The repartition topic {different} has {GetCount(different)} partitions, but its copartitioned topics have {count}.";
         }
 
         foreach (var topic in repartitions.Where(topic => !_fixed.Contains(topic)))

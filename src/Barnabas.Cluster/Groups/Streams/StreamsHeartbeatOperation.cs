@@ -32,8 +32,7 @@ public sealed class StreamsHeartbeatOperation(
         var turn = new GroupContext(stateMachine, decision, nowMs);
         if (FindOrCreate(turn) is not { } group)
         {
-            var subject = request.MemberEpoch < 0 ? "Group" : "Streams group";
-            Response = CreateRejection(GroupError.NotFound(stateMachine, request.GroupId, StreamsGroup.TypeName, subject));
+            Response = CreateRejection(GroupError.NotFound(stateMachine, request.GroupId, StreamsGroup.TypeName));
         }
         else if (request.MemberEpoch < 0)
         {

@@ -62,7 +62,7 @@ internal sealed class StreamsMemberHeartbeat
         var (stored, sent) = (_group.Topology, _request.Topology is { } data ? StreamsTopology.From(data) : null);
         if (stored is not null && sent is not null && sent.Epoch >= stored.Epoch && !sent.IsSameAs(stored))
         {
-            return GroupError.Invalid("Topology updates are not supported yet.");
+            return GroupError.Invalid("The group has another topology. To change it, use a new application ID or delete the group.");
         }
 
         if ((stored ?? sent) is not { } topology)
@@ -96,7 +96,7 @@ internal sealed class StreamsMemberHeartbeat
         {
             Report(
                 StreamsStatusCode.StaleTopology,
-                $"The member's topology epoch {member.TopologyEpoch} is behind the group's topology epoch {_topology.Epoch}.");
+                $"The member runs topology epoch {member.TopologyEpoch}, but the group has reached {_topology.Epoch}.");
         }
 
         UpdateSoftState(turn.Coordinator);
@@ -121,10 +121,10 @@ internal sealed class StreamsMemberHeartbeat
 
     private GroupError? ValidateTask(TaskId task) =>
         !_layout.TaskCounts.TryGetValue(task.Subtopology, out var count)
-            ? GroupError.Invalid($"Subtopology {task.Subtopology} does not exist in the topology.")
+            ? GroupError.Invalid($"The member reports a task of the unknown subtopology {task.Subtopology}.")
         : task.Partition < 0 || task.Partition >= count
             ? GroupError.Invalid(
-                $"Task {task.Partition} for subtopology {task.Subtopology} is invalid. Number of tasks for this subtopology: {count}")
+                $"The member reports task {task.Subtopology}_{task.Partition}, but that subtopology has only {count} tasks.")
         : null;
 
     // Moves an absent static member's assignment to the sender's member ID.
@@ -198,11 +198,11 @@ internal sealed class StreamsMemberHeartbeat
     {
         if (turn.Coordinator.InitialDelays.IsRunning(_group.Id))
         {
-            Report(StreamsStatusCode.AssignmentDelayed, "Assignment delayed due to the configured initial rebalance delay.");
+            Report(StreamsStatusCode.AssignmentDelayed, "The new group waits for more members (streams.initial.rebalance.delay.ms).");
         }
         else if (epoch > _group.TargetEpoch && !_timeouts.AllowsAssignment(_group.TargetTimestampMs, turn.NowMs))
         {
-            Report(StreamsStatusCode.AssignmentDelayed, "Assignment delayed due to the configured assignment interval.");
+            Report(StreamsStatusCode.AssignmentDelayed, "The previous assignment is too recent (streams.assignment.interval.ms).");
         }
         else if (epoch > _group.TargetEpoch)
         {
@@ -259,7 +259,7 @@ internal sealed class StreamsMemberHeartbeat
         {
             Report(
                 StreamsStatusCode.ShutdownApplication,
-                $"Streams group member {requester} encountered a fatal error and requested a shutdown for the entire application.");
+                $"Member {requester} has requested that all instances of the application shut down.");
         }
 
         var missingTags = _settings.RackAwareTags.Except(member.Tags.Select(tag => tag.Key)).ToList();
@@ -267,8 +267,7 @@ internal sealed class StreamsMemberHeartbeat
         {
             Report(
                 StreamsStatusCode.MissingClientTags,
-                $"Missing required client tags for rack-aware standby assignment: [{string.Join(", ", missingTags)}]. Configure them via "
-                + "'client.tag.<tagKey>' in your Streams config.");
+                $"The group expects the client tags {StreamsStatus.Summarize(missingTags)}. Set client.tag.NAME for each.");
         }
     }
 

@@ -14,12 +14,12 @@ public enum StreamsStatusCode : sbyte
     MissingClientTags = 6,
 }
 
-/// <summary>A condition that a heartbeat response reports without failing, with Kafka's message. Immutable.</summary>
-internal sealed record StreamsStatus(StreamsStatusCode Code, string Detail)
+/// <summary>A condition that a heartbeat response reports without failing. Immutable.</summary>
+public sealed record StreamsStatus(StreamsStatusCode Code, string Detail)
 {
-    private const int MaxNamedTopics = 3;
+    private const int MaxNamed = 5;
 
-    /// <summary>Names the first three topics, and counts the others.</summary>
-    public static string Summarize(IReadOnlyCollection<string> topics) => string.Join(", ", topics.Take(MaxNamedTopics))
-        + (topics.Count > MaxNamedTopics ? $" and {topics.Count - MaxNamedTopics} additional topics" : "");
+    /// <summary>Names the first few items, and counts the others.</summary>
+    public static string Summarize(IReadOnlyCollection<string> items) =>
+        string.Join(", ", items.Take(MaxNamed)) + (items.Count > MaxNamed ? $" and {items.Count - MaxNamed} more" : "");
 }

@@ -23,7 +23,7 @@ public static class TopologyChecks
     {
         var hasRegex = request.Topology?.Subtopologies.Exists(each => each.SourceTopicRegex.Count > 0) == true;
         return ValidateNames(GetTopics(request))
-            ?? (hasRegex ? GroupError.Invalid("Regular expressions for source topics are not supported yet.") : null)
+            ?? (hasRegex ? GroupError.Invalid("Streams groups do not support patterns as source topics.") : null)
             ?? MemberIdChecks.Validate(request.GroupId, request.MemberId, request.InstanceId, request.RackId)
             ?? (request.MemberEpoch == 0 ? ValidateJoin(request) : ValidateLaterHeartbeat(request));
     }
@@ -40,7 +40,7 @@ public static class TopologyChecks
         foreach (var each in topology.Subtopologies)
         {
             var problem = each.SubtopologyId == previousId ? $"Subtopology {each.SubtopologyId} occurs more than once."
-                : !StreamsTopology.GetInputs(each).Any() ? $"No source topics found for subtopology {each.SubtopologyId}"
+                : !StreamsTopology.GetInputs(each).Any() ? $"Subtopology {each.SubtopologyId} reads no topic."
                 : each.RepartitionSourceTopics.Find(topic => topic.Partitions < 0) is { } negative
                     ? $"Repartition topic {negative.Name} has the negative partition count {negative.Partitions}."
                 : each.CopartitionGroups.Exists(group => HasInvalidIndex(group.SourceTopics, each.SourceTopics.Count)
@@ -64,33 +64,30 @@ public static class TopologyChecks
 
     private static GroupError? ValidateNames(List<string> topics) =>
         topics.FindAll(TopicNames.IsInternal) is [_, ..] prohibited
-            ? InvalidTopology($"Use of Kafka internal topics {string.Join(',', prohibited)} in a Kafka Streams topology is prohibited.")
+            ? InvalidTopology($"A topology must not use the broker's internal topics: {StreamsStatus.Summarize(prohibited)}.")
         : topics.FindAll(name => TopicNames.Validate(name) is not null) is [_, ..] invalid
-            ? InvalidTopology($"Topic names {string.Join(',', invalid)} are not valid topic names.")
+            ? InvalidTopology($"The topology has invalid topic names: {StreamsStatus.Summarize(invalid)}.")
         : null;
 
     private static GroupError? ValidateJoin(StreamsGroupHeartbeatRequest request) => request switch
     {
-        { RebalanceTimeoutMs: -1 } => GroupError.Invalid("RebalanceTimeoutMs must be provided in first request."),
-        { ActiveTasks: not [] } => GroupError.Invalid("ActiveTasks must be empty when (re-)joining."),
-        { StandbyTasks: not [] } => GroupError.Invalid("StandbyTasks must be empty when (re-)joining."),
-        { WarmupTasks: not [] } => GroupError.Invalid("WarmupTasks must be empty when (re-)joining."),
-        { Topology: null } => GroupError.Invalid("Topology must be non-null when (re-)joining."),
+        { RebalanceTimeoutMs: -1 } => GroupError.Invalid("A joining member must send its rebalance timeout."),
+        not { ActiveTasks: [], StandbyTasks: [], WarmupTasks: [] } => GroupError.Invalid("A joining member must send empty task lists."),
+        { Topology: null } => GroupError.Invalid("A joining member must send its topology."),
         _ => request.Topology.Subtopologies.SelectMany(each => each.StateChangelogTopics).FirstOrDefault(topic => topic.Partitions != 0)
             is { } changelog
-            ? InvalidTopology(
-                $"Changelog topic {changelog.Name} must have an undefined partition count, but it is set to {changelog.Partitions}.")
+            ? InvalidTopology($"The topology sets a partition count for the changelog {changelog.Name}, but the coordinator derives it.")
             : null,
     };
 
     private static GroupError? ValidateLaterHeartbeat(StreamsGroupHeartbeatRequest request) => request switch
     {
-        { MemberEpoch: GroupMember.StaticLeaveEpoch, InstanceId: null } => GroupError.Invalid("InstanceId can't be null."),
-        { MemberEpoch: < GroupMember.StaticLeaveEpoch } =>
-            GroupError.Invalid($"MemberEpoch is {request.MemberEpoch}, but must be greater than or equal to -2."),
+        { MemberEpoch: GroupMember.StaticLeaveEpoch, InstanceId: null } =>
+            GroupError.Invalid("Only a static member may leave with epoch -2."),
+        { MemberEpoch: < GroupMember.StaticLeaveEpoch } => GroupError.Invalid("The member epoch must be -2 or higher."),
         not ({ ActiveTasks: null, StandbyTasks: null, WarmupTasks: null } or { ActiveTasks: { }, StandbyTasks: { }, WarmupTasks: { } }) =>
-            GroupError.Invalid("If one task-type is non-null, all must be non-null."),
-        { Topology: not null } => GroupError.Invalid("Topology can only be provided when (re-)joining."),
+            GroupError.Invalid("A heartbeat must have all three task lists or none."),
+        { Topology: not null } => GroupError.Invalid("Only a joining member may send a topology."),
         _ => null,
     };
 }

@@ -47,7 +47,7 @@ internal sealed record TopologyLayout
             .Distinct().Order(StringComparer.Ordinal).ToList();
         if (absent.Count > 0)
         {
-            return NotReady(StreamsStatusCode.MissingSourceTopics, $"Source topics {StreamsStatus.Summarize(absent)} are missing.");
+            return NotReady(StreamsStatusCode.MissingSourceTopics, $"Create the source topics {StreamsStatus.Summarize(absent)}.");
         }
 
         var counts = new PartitionCounts(topology, image);
@@ -78,12 +78,12 @@ internal sealed record TopologyLayout
             {
                 return NotReady(
                     StreamsStatusCode.IncorrectlyPartitionedTopics,
-                    $"Existing topic {name} has different number of partitions: expected {topic.NumPartitions}, found {found}");
+                    $"The internal topic {name} has {found} partitions, but the topology needs {topic.NumPartitions}.");
             }
         }
 
         var missing = expected.Values.Where(topic => image.Topics.Find(topic.Name) is null).ToList();
-        var detail = $"Internal topics are missing: {StreamsStatus.Summarize(missing.ConvertAll(topic => topic.Name))}";
+        var detail = $"The internal topics {StreamsStatus.Summarize(missing.ConvertAll(topic => topic.Name))} do not exist yet.";
         return missing.Count == 0
             ? new TopologyLayout { TaskCounts = taskCounts }
             : NotReady(StreamsStatusCode.MissingInternalTopics, detail) with { MissingTopics = missing };

@@ -22,12 +22,12 @@ public readonly record struct AcknowledgedRange(long FirstOffset, long LastOffse
 /// <summary>An error for one partition of a share request, or none. Immutable.</summary>
 public readonly record struct ShareError(ErrorCode Code, string? Message = null);
 
-/// <summary>Decodes and validates acknowledgements. The error messages are Kafka's, because clients display them. Stateless.</summary>
+/// <summary>Decodes and validates acknowledgements. Stateless.</summary>
 public static class Acknowledgements
 {
     /// <summary>
-    /// Adds a batch from the wire, which has one type for all its offsets or one for each. Returns false if the batch is invalid or does not
-    /// follow the previous one.
+    /// Adds a batch from the wire, which has one type for all its offsets or one for each. Returns false if the batch is invalid or does
+    /// not follow the previous one.
     /// </summary>
     public static bool TryAdd(List<AcknowledgedRange> ranges, long firstOffset, long lastOffset, List<sbyte> types, bool allowsRenew)
     {
@@ -50,7 +50,9 @@ public static class Acknowledgements
         return true;
     }
 
-    /// <summary>Returns the error for the first range that a member may not acknowledge. Offsets below the start offset are no error.</summary>
+    /// <summary>
+    /// Returns the error for the first range that a member may not acknowledge. Offsets below the start offset are no error.
+    /// </summary>
     internal static ShareError Validate(InFlightRecords records, ShareSession member, List<AcknowledgedRange> ranges, bool allowsRenew)
     {
         foreach (var (first, last, type) in ranges)
@@ -62,18 +64,17 @@ public static class Acknowledgements
 
             if (last >= records.EndOffset)
             {
-                return records.Ranges.IsEmpty
-                    ? new(ErrorCode.InvalidRecordState, "Batch record not found. The request batch offsets are not found in the cache.")
-                    : new(ErrorCode.InvalidRequest,
-                        $"Batch record not found. The {(first >= records.EndOffset ? "first" : "last")} offset in request is past acquired records.");
+                return new ShareError(
+                    records.Ranges.IsEmpty ? ErrorCode.InvalidRecordState : ErrorCode.InvalidRequest,
+                    $"This leader has not delivered offset {last}.");
             }
 
             foreach (ref readonly var range in records.Ranges[records.FindIndex(first)..(records.FindIndex(last) + 1)])
             {
-                var problem = range.Owner is null ? "The batch cannot be acknowledged. The batch is not in the acquired state."
-                    : range.Owner != member ? "Member is not the owner of batch record"
-                    : !range.IsLocked ? "The record state is invalid. The acknowledgement of delivery could not be completed."
-                    : type == AcknowledgeType.Renew && !allowsRenew ? "Renewing acquisition locks is not enabled for the group."
+                var problem = range.Owner is null ? "No member holds the record. Its lock may have expired."
+                    : range.Owner != member ? "Another member holds the record."
+                    : !range.IsLocked ? "An earlier acknowledgement or release of the record is being stored."
+                    : type == AcknowledgeType.Renew && !allowsRenew ? "The group has share.renew.acknowledge.enable=false."
                     : null;
                 if (problem is not null)
                 {

@@ -35,7 +35,9 @@ public sealed class Acquisition
     internal static int? GetNarrowedSize(in InFlightRange range, ShareGroupSettings settings)
     {
         var steps = range.DeliveryCount - Math.Max(2, (settings.DeliveryCountLimit + 1) / 2) + 1;
-        return steps <= 0 ? null : range.DeliveryCount >= settings.DeliveryCountLimit - 1 ? 1 : Math.Max(1, range.FirstDeliverySize >> steps);
+        return steps <= 0
+            ? null
+            : range.DeliveryCount >= settings.DeliveryCountLimit - 1 ? 1 : Math.Max(1, range.FirstDeliverySize >> steps);
     }
 
     /// <summary>Adds a batch unless it is already the last one. Returns false if it does not fit.</summary>

@@ -13,7 +13,9 @@ internal enum ChangePhase : byte
     Writing,
 }
 
-/// <summary>Consecutive in-flight records with the same state. Both ends are inclusive. Owned by its <see cref="InFlightRecords"/>.</summary>
+/// <summary>
+/// Consecutive in-flight records with the same state. Both ends are inclusive. Owned by its <see cref="InFlightRecords"/>.
+/// </summary>
 internal record struct InFlightRange(long FirstOffset, long LastOffset, DeliveryState State, short DeliveryCount)
 {
     /// <summary>The holder of the lock, while the records are acquired.</summary>

@@ -43,7 +43,9 @@ internal sealed class InFlightRecords
 
     public Span<InFlightRange> Ranges => CollectionsMarshal.AsSpan(_ranges);
 
-    /// <summary>Returns the index of the range that contains an offset, or of the nearest one above it; the count if there is none.</summary>
+    /// <summary>
+    /// Returns the index of the range that contains an offset, or of the nearest one above it; the count if there is none.
+    /// </summary>
     public int FindIndex(long offset)
     {
         var ranges = Ranges;
@@ -58,8 +60,8 @@ internal sealed class InFlightRecords
     }
 
     /// <summary>
-    /// Finds the first records at or above an offset that can be acquired. Records above the end offset form an open range, and qualify only
-    /// while fewer than <paramref name="maxInFlight"/> offsets are in flight.
+    /// Finds the first records at or above an offset that can be acquired. Records above the end offset form an open range, and qualify
+    /// only while fewer than <paramref name="maxInFlight"/> offsets are in flight.
     /// </summary>
     public bool TryFindAvailable(long offset, int maxInFlight, out InFlightRange found)
     {
@@ -80,7 +82,8 @@ internal sealed class InFlightRecords
     public void Acquire(long firstOffset, long lastOffset, ShareSession owner, long dueUs)
     {
         // Consecutive new batches of one fetch form one range.
-        if (firstOffset == EndOffset && Ranges is [.., { IsLocked: true, DeliveryCount: 1 } last] && last.Owner == owner && last.DueUs == dueUs)
+        if (firstOffset == EndOffset && Ranges is [.., { IsLocked: true, DeliveryCount: 1 } last] && last.Owner == owner
+            && last.DueUs == dueUs)
         {
             Ranges[^1].LastOffset = lastOffset;
             Ranges[^1].FirstDeliverySize = (int)Math.Min(Ranges[^1].Count, int.MaxValue);
@@ -93,7 +96,9 @@ internal sealed class InFlightRecords
         range.DeliveryCount = (short)Math.Min(range.DeliveryCount + 1, short.MaxValue);
     }
 
-    /// <summary>Splits ranges so that these offsets have ranges of their own, and returns those. New offsets must follow the end offset.</summary>
+    /// <summary>
+    /// Splits ranges so that these offsets have ranges of their own, and returns those. New offsets must follow the end offset.
+    /// </summary>
     public Span<InFlightRange> Isolate(long firstOffset, long lastOffset)
     {
         if (firstOffset == EndOffset)
@@ -115,7 +120,9 @@ internal sealed class InFlightRecords
         Compact();
     }
 
-    /// <summary>Returns the number of finished records at or above the start offset, including those in the write that is under way.</summary>
+    /// <summary>
+    /// Returns the number of finished records at or above the start offset, including those in the write that is under way.
+    /// </summary>
     public int CountFinished()
     {
         var count = 0L;

@@ -36,7 +36,9 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
                 : 0;
     }
 
-    /// <summary>Locks available records until <paramref name="dueUs"/>. An error is returned only if nothing was acquired before it.</summary>
+    /// <summary>
+    /// Locks available records until <paramref name="dueUs"/>. An error is returned only if nothing was acquired before it.
+    /// </summary>
     public Acquisition? Acquire(InFlightRecords records, ShareSession member, long dueUs, ref FetchBudget budget, out ErrorCode error)
     {
         var (view, reader, limit) = (partition.Replica.View, group.Shard.Reader, Limit);
@@ -68,11 +70,13 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     }
 
     private ErrorCode AcquireBatches(
-        InFlightRecords records, (ShareSession Member, long DueUs) holder, long stopOffset, ref FetchBudget budget, ref Acquisition? acquisition)
+        InFlightRecords records, (ShareSession Member, long DueUs) holder, long stopOffset, ref FetchBudget budget,
+        ref Acquisition? acquisition)
     {
         var (reader, settings) = (group.Shard.Reader, group.Settings);
         var (offset, isNarrowed) = (0L, false);
-        while (budget.Records > 0 && records.TryFindAvailable(offset, settings.MaxRecordLocks, out var range) && range.FirstOffset < stopOffset)
+        while (budget.Records > 0 && records.TryFindAvailable(offset, settings.MaxRecordLocks, out var range)
+            && range.FirstOffset < stopOffset)
         {
             var (first, last) = (range.FirstOffset, Math.Min(range.LastOffset, stopOffset - 1));
             var search = reader.MoveTo(first);
@@ -83,7 +87,9 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
 
             if (search == BatchSearch.Missing || reader.FirstOffset > first || reader.IsAborted)
             {
-                last = search == BatchSearch.Missing ? last : Math.Min(last, reader.FirstOffset > first ? reader.FirstOffset - 1 : reader.LastOffset);
+                last = search == BatchSearch.Missing
+                    ? last
+                    : Math.Min(last, reader.FirstOffset > first ? reader.FirstOffset - 1 : reader.LastOffset);
                 records.Isolate(first, last)[0].BeginChange(DeliveryState.Archived, isAcknowledgement: false);
                 (offset, HasSkipped) = (last + 1, true);
                 continue;

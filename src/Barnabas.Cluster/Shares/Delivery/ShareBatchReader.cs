@@ -54,7 +54,9 @@ internal sealed class ShareBatchReader
 
     public ErrorCode Error { get; private set; }
 
-    /// <summary>Starts reading a view. <paramref name="cachedOffset"/> is an offset that has just been loaded into the page cache, or -1.</summary>
+    /// <summary>
+    /// Starts reading a view. <paramref name="cachedOffset"/> is an offset that has just been loaded into the page cache, or -1.
+    /// </summary>
     public void Begin(LogView view, ReadLimit limit, long cachedOffset) =>
         (_view, _limit, _cachedOffset, _sizeBytes) = (view, limit, cachedOffset, LargeBatchBytes);
 
@@ -130,7 +132,9 @@ internal sealed class ShareBatchReader
         }
 
         // Offsets beyond the limit can only come from a corrupt header, and trusting them would archive records.
-        Error = LastOffset >= offset && FirstOffset <= LastOffset && LastOffset < _view.LogEndOffset ? ErrorCode.None : ErrorCode.CorruptMessage;
+        Error = LastOffset >= offset && FirstOffset <= LastOffset && LastOffset < _view.LogEndOffset
+            ? ErrorCode.None
+            : ErrorCode.CorruptMessage;
         return Error == ErrorCode.None ? BatchSearch.Found : BatchSearch.Failed;
     }
 
@@ -139,7 +143,8 @@ internal sealed class ShareBatchReader
         for (var i = 0; i < _aborted.Count && header.IsTransactional && !header.IsControl; i++)
         {
             var aborted = _aborted[i];
-            if (aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.LastOffset && header.BaseOffset <= aborted.LastOffset)
+            if (aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.LastOffset
+                && header.BaseOffset <= aborted.LastOffset)
             {
                 return true;
             }

@@ -30,7 +30,8 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     public int MinBytes { get; init; }
 
     /// <summary>The partitions that a ShareFetch adds to its session, and those that it removes.</summary>
-    public (IReadOnlyList<(Uuid TopicId, int Partition)> Added, IReadOnlyList<(Uuid TopicId, int Partition)> Forgotten) Changes { get; init; }
+    public (IReadOnlyList<(Uuid TopicId, int Partition)> Added,
+        IReadOnlyList<(Uuid TopicId, int Partition)> Forgotten) Changes { get; init; }
 
     /// <summary>The partitions of the response.</summary>
     protected IReadOnlyCollection<ShareCallPart> Parts => _parts.Values;
@@ -218,7 +219,9 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
             : replica?.CheckLeader(-1) ?? ErrorCode.NotLeaderOrFollower;
     }
 
-    /// <summary>Acquires records if at least <paramref name="minBytes"/> are available. Returns whether there is something to report.</summary>
+    /// <summary>
+    /// Acquires records if at least <paramref name="minBytes"/> are available. Returns whether there is something to report.
+    /// </summary>
     private bool TryAcquire(int minBytes, bool isFirstAttempt = false)
     {
         var (session, availableBytes) = (_session!, 0L);
@@ -238,7 +241,8 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         }
 
         var first = session.NextIndex;
-        for (var i = 0; i < session.PartitionCount && _budget.Records > 0 && (minBytes <= 1 || availableBytes >= minBytes) && !IsCancelled; i++)
+        for (var i = 0; i < session.PartitionCount && _budget.Records > 0 && (minBytes <= 1 || availableBytes >= minBytes)
+            && !IsCancelled; i++)
         {
             var index = (first + i) % session.PartitionCount;
             var (entry, error) = (session.GetPartition(index), ErrorCode.None);
@@ -267,7 +271,8 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         }
     }
 
-    private void Fail(SessionPartition entry, ShareError error) => (GetPart(entry.TopicId, entry.Partition).FetchError, _hasFetchError) = (error, true);
+    private void Fail(SessionPartition entry, ShareError error) =>
+        (GetPart(entry.TopicId, entry.Partition).FetchError, _hasFetchError) = (error, true);
 
     private void Park(ShareSession session)
     {

@@ -70,21 +70,24 @@ internal sealed class SharePartition
     /// <summary>Installs the loaded state.</summary>
     /// <param name="state">The stored state.</param>
     /// <param name="startOffset">Its start offset, or the one that the reset policy has selected.</param>
-    /// <param name="mustStoreStart">Whether another leader would select a later offset, and thereby skip records that were delivered but not
-    /// acknowledged. The start offset is then stored before the first delivery.</param>
+    /// <param name="mustStoreStart">Whether another leader would select a later offset, and thereby skip records that were delivered but
+    /// not acknowledged. The start offset is then stored before the first delivery.</param>
     public void OnLoaded(ShareStateResult state, long startOffset, bool mustStoreStart)
     {
         (_stateEpoch, _mustStoreStart) = (state.StateEpoch, mustStoreStart);
         _records = new InFlightRecords(startOffset, state.Ranges, _group.Settings.DeliveryCountLimit);
 
         // The stored count, from which tools compute the lag, misses records whose write seemed to fail but was stored.
-        _hasChanges = state.Ranges.Count > 0 && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount;
+        _hasChanges = state.Ranges.Count > 0
+            && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount;
         WriteDeadLetters();
         Waiters.Notify();
         Advance();
     }
 
-    /// <summary>Returns whether this broker has led the partition without interruption since the load. Otherwise closes this object.</summary>
+    /// <summary>
+    /// Returns whether this broker has led the partition without interruption since the load. Otherwise closes this object.
+    /// </summary>
     public bool VerifyLeadership()
     {
         if (Failure is not null)
@@ -275,7 +278,9 @@ internal sealed class SharePartition
         return (int)Math.Min(delayMs * percent / 100, settings.MaxReleaseBackoffMs);
     }
 
-    /// <summary>Does what is due after any event: ends locks and back-offs, starts the next write, and unloads an unused partition.</summary>
+    /// <summary>
+    /// Does what is due after any event: ends locks and back-offs, starts the next write, and unloads an unused partition.
+    /// </summary>
     private void Advance(bool isTimerDue = false)
     {
         if (!VerifyLeadership())
@@ -369,7 +374,8 @@ internal sealed class SharePartition
         }
         else if (result.IsUnavailable)
         {
-            Dependencies.Report($"cannot store the state of share group '{Key.GroupId}' for {Replica.Partition}: {result.Error.ProtocolName()}. "
+            Dependencies.Report(
+                $"cannot store the state of share group '{Key.GroupId}' for {Replica.Partition}: {result.Error.ProtocolName()}. "
                 + $"Check that the partitions of {SharePartitionKey.StateTopic} have leaders and enough in-sync replicas.");
             _records.FailWrite();
             _hasChanges = true;

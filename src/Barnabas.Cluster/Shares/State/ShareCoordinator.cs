@@ -13,7 +13,9 @@ namespace Barnabas.Cluster.Shares.State;
 public sealed record ShareCoordinatorConfig(
     int UpdatesPerSnapshot = 500, int WriteTimeoutMs = 5_000, int ColdSnapshotIntervalMs = 300_000, int PruneIntervalMs = 300_000);
 
-/// <summary>The stored state of the share partitions in one partition of <c>__share_group_state</c>. Owned by that partition's shard.</summary>
+/// <summary>
+/// The stored state of the share partitions in one partition of <c>__share_group_state</c>. Owned by that partition's shard.
+/// </summary>
 public sealed class ShareCoordinator(ShareCoordinatorConfig config, Loop loop, Func<MetadataImage> image) : IStateMachine<ShareStateRecord>
 {
     private readonly Dictionary<SharePartitionKey, Entry> _entries = [];
@@ -69,7 +71,8 @@ public sealed class ShareCoordinator(ShareCoordinatorConfig config, Loop loop, F
     internal bool IsInMetadata(SharePartitionKey key) => image().Topics.Find(key.TopicId)?.Find(key.Partition) is not null;
 
     /// <summary>Returns the first offset that a replay needs, which is that of the oldest current snapshot.</summary>
-    internal long GetFirstNeededOffset(long endOffset) => _entries.Count == 0 ? endOffset : _entries.Values.Min(entry => entry.SnapshotOffset);
+    internal long GetFirstNeededOffset(long endOffset) =>
+        _entries.Count == 0 ? endOffset : _entries.Values.Min(entry => entry.SnapshotOffset);
 
     /// <summary>A share partition's state and its place in the log. Owned by the coordinator.</summary>
     internal sealed class Entry

@@ -21,7 +21,8 @@ public sealed class ShareStateCodec : RecordCodec<ShareStateRecord>
         // The keys of snapshots and updates differ only in their type.
         _key.Reset();
         _key.WriteInt16(record.IsUpdate ? ShareUpdateKey.RecordType : ShareSnapshotKey.RecordType);
-        new ShareSnapshotKey { GroupId = record.Key.GroupId, TopicId = record.Key.TopicId, Partition = record.Key.Partition }.Write(_key, 0);
+        new ShareSnapshotKey { GroupId = record.Key.GroupId, TopicId = record.Key.TopicId, Partition = record.Key.Partition }.Write(
+            _key, 0);
         if (record.Value is not { } state)
         {
             batch.Append(nowMs, _key.Written, OptionalBytes.Null);

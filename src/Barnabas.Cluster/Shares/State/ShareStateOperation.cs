@@ -6,20 +6,19 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Shares.State;
 
 /// <summary>
-/// Initializes, reads, writes or deletes the state of one share partition. The error messages are Kafka's, because its brokers and tools
-/// display them. Created on any thread, then owned by the coordinator's loop.
+/// Initializes, reads, writes or deletes the state of one share partition. Created on any thread, then
+/// owned by the coordinator's loop.
 /// </summary>
 public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareStateResult> reply)
     : CoordinatorRequest<ShareCoordinator, ShareStateRecord, ShareCoordinatorConfig, ShareStateResult>(reply)
 {
-    private static readonly ShareStateResult NegativePartition = Invalid("The partition id cannot be a negative number."),
-        NegativeLeaderEpoch = Invalid("The leader epoch cannot be a negative number."),
-        NegativeStateEpoch = Invalid("The state epoch cannot be a negative number."),
-        UninitializedRead = Invalid("Read operation on uninitialized share partition not allowed."),
-        UninitializedWrite = Invalid("Write operation on uninitialized share partition not allowed."),
-        UnknownPartition = new(ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition."),
-        FencedLeader = new(ErrorCode.FencedLeaderEpoch, "The leader epoch in the request is older than the epoch on the broker."),
-        FencedState = new(ErrorCode.FencedStateEpoch, "The coordinator rejected the request because the state epoch did not match."),
+    private static readonly ShareStateResult NegativePartition = Invalid("The partition is negative."),
+        NegativeLeaderEpoch = Invalid("The leader epoch is negative."),
+        NegativeStateEpoch = Invalid("The state epoch is negative."),
+        Uninitialized = Invalid("The group coordinator has not initialized the share partition."),
+        UnknownPartition = new(ErrorCode.UnknownTopicOrPartition, "The topic or the partition does not exist."),
+        FencedLeader = new(ErrorCode.FencedLeaderEpoch, "A newer leader has loaded the share partition."),
+        FencedState = new(ErrorCode.FencedStateEpoch, "The share partition has been initialized again."),
         EmptySummary = new(ErrorCode.None) { StartOffset = -1 };
 
     private LoopTimer? _timeout;
@@ -28,7 +27,8 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
     public override void Decide(ShareCoordinator stateMachine, Decision<ShareStateRecord> decision, long nowMs)
     {
         var entry = stateMachine.FindEntry(request.Key);
-        Response = Validate(entry) ?? (stateMachine.IsInMetadata(request.Key) ? Apply(stateMachine, entry, decision, nowMs) : UnknownPartition);
+        Response = Validate(entry)
+            ?? (stateMachine.IsInMetadata(request.Key) ? Apply(stateMachine, entry, decision, nowMs) : UnknownPartition);
 
         // The high watermark stops while the ISR is too small, and the caller must not wait for that long.
         _timeout = new LoopTimer(stateMachine.Loop, () => Finish(ErrorCode.RequestTimedOut));
@@ -36,13 +36,8 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
     }
 
     /// <inheritdoc/>
-    protected override ShareStateResult CreateErrorResponse(ErrorCode error) => new(error, error switch
-    {
-        ErrorCode.NotCoordinator => "This is not the correct coordinator.",
-        ErrorCode.CoordinatorLoadInProgress => "The coordinator is loading and hence can't process requests.",
-        ErrorCode.CoordinatorNotAvailable => "The coordinator is not available.",
-        _ => $"The share coordinator cannot store the state: {error.ProtocolName()}.",
-    });
+    protected override ShareStateResult CreateErrorResponse(ErrorCode error) =>
+        new(error, $"The share coordinator cannot serve the request: {error.ProtocolName()}.");
 
     /// <inheritdoc/>
     protected override void OnCommitted() => _timeout?.Cancel();
@@ -60,20 +55,23 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
         return request.Key.Partition < 0 ? NegativePartition
             : hasLeaderEpoch && request.LeaderEpoch < 0 ? NegativeLeaderEpoch
             : hasStateEpoch && request.StateEpoch < 0 ? NegativeStateEpoch
-            : entry is null ? (isWrite ? UninitializedWrite : hasLeaderEpoch ? UninitializedRead : null)
+            : entry is null ? (hasLeaderEpoch ? Uninitialized : null)
             : hasLeaderEpoch && request.LeaderEpoch < entry.HighestLeaderEpoch ? FencedLeader
             : hasStateEpoch && request.StateEpoch < entry.State.StateEpoch ? FencedState
             : null;
     }
 
-    private ShareStateResult Apply(ShareCoordinator coordinator, ShareCoordinator.Entry? entry, Decision<ShareStateRecord> decision, long nowMs)
+    private ShareStateResult Apply(
+        ShareCoordinator coordinator, ShareCoordinator.Entry? entry, Decision<ShareStateRecord> decision, long nowMs)
     {
         var state = entry?.State;
         switch (request.Api)
         {
             case ApiKey.InitializeShareGroupState:
-                var initial = new ShareState(request.StateEpoch, LeaderEpoch: 0, request.StartOffset, request.StartOffset == -1 ? -1 : 0, []);
-                decision.Add(new(request.Key, initial with { SnapshotEpoch = state?.SnapshotEpoch + 1 ?? 0, CreatedMs = nowMs, WrittenMs = nowMs }));
+                var initial =
+                    new ShareState(request.StateEpoch, LeaderEpoch: 0, request.StartOffset, request.StartOffset == -1 ? -1 : 0, []);
+                decision.Add(
+                    new(request.Key, initial with { SnapshotEpoch = state?.SnapshotEpoch + 1 ?? 0, CreatedMs = nowMs, WrittenMs = nowMs }));
                 return ShareStateResult.Success;
             case ApiKey.WriteShareGroupState:
                 decision.Add(CreateRecord(coordinator, entry!, CreateUpdate(state!), nowMs));

@@ -67,8 +67,8 @@ public sealed class ShareGroupSettingsTests
     [InlineData(
         "must be greater than or equal to share.release.backoff.ms", "share.release.backoff.ms=9", "share.release.backoff.max.ms=8")]
     [InlineData("off, fixed, exponential", "share.release.backoff.mode=linear")]
-    [InlineData("must not start with '__'", "errors.deadletterqueue.topic.name=__consumer_offsets")]
-    [InlineData("duplicate tag keys", "streams.rack.aware.assignment.tags=a, a")]
+    [InlineData("must not name an internal topic", "errors.deadletterqueue.topic.name=__consumer_offsets")]
+    [InlineData("lists a tag twice", "streams.rack.aware.assignment.tags=a, a")]
     [InlineData("by_duration", "share.auto.offset.reset=by_duration:P1DT")]
     [InlineData("by_duration", "share.auto.offset.reset=by_duration:PT1.2.3S")]
     public void Invalid_group_configuration_is_rejected(string message, params string[] settings) =>

@@ -177,7 +177,7 @@ public sealed class ShareGroupTests
         var deleted = _fixture.DeleteShareOffsets("t");
         Assert.Equal("delete 0 delete 1", _fixture.CompleteShareState());
         Assert.Equal(ErrorCode.None, deleted.Result.Responses[0].ErrorCode);
-        Assert.Equal("There is no offset information to delete.", _fixture.DeleteShareOffsets("t").Result.Responses[0].ErrorMessage);
+        Assert.Equal("The group has no offsets for this topic.", _fixture.DeleteShareOffsets("t").Result.Responses[0].ErrorMessage);
         Heartbeat("a", 0, "t");
         Assert.Equal("0@5:-1 1@5:-1", _fixture.CompleteShareState());
     }

@@ -19,7 +19,8 @@ public sealed class ShareCoordinatorTests
         for (var round = 0; round < 2_000; round++)
         {
             var ranges = Enumerable.Range(0, random.Next(8)).Select(_ => random.Next(30))
-                .Select(first => new StoredRange(first, first + random.Next(12) - 1, (DeliveryState)random.Next(5), (short)random.Next(3))).ToList();
+                .Select(first => new StoredRange(first, first + random.Next(12) - 1, (DeliveryState)random.Next(5), (short)random.Next(3)))
+                .ToList();
             var (split, start) = (random.Next(ranges.Count + 1), random.Next(10));
             var expected = new List<StoredRange>();
             for (var offset = start; offset < 50; offset++)
@@ -79,7 +80,8 @@ public sealed class ShareCoordinatorTests
     public void Log_is_not_trimmed_and_requests_time_out_while_the_new_snapshot_is_uncommitted()
     {
         using var share = new ShareFixture();
-        share.Logs.OnShard(() => share.StateLog.UpdateState(share.StateLog.State with { Isr = [1, 2], ReplicaCount = 2, PartitionEpoch = 1 }));
+        share.Logs.OnShard(
+            () => share.StateLog.UpdateState(share.StateLog.State with { Isr = [1, 2], ReplicaCount = 2, PartitionEpoch = 1 }));
         share.Host.Advance(IntervalMs);
         ShareStateResult? result = null;
         share.Submit(ShareStateRequest.ReadSummary(share.Key), response => result = response);
@@ -114,5 +116,6 @@ public sealed class ShareCoordinatorTests
 
     private static void Write(ShareFixture share, long startOffset, StoredRange range) => Assert.Equal(
         ErrorCode.None,
-        share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key) { StateEpoch = 1, StartOffset = startOffset, Ranges = [range] }).Error);
+        share.Call(new ShareStateRequest(
+            ApiKey.WriteShareGroupState, share.Key) { StateEpoch = 1, StartOffset = startOffset, Ranges = [range] }).Error);
 }

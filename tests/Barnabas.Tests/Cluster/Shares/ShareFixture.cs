@@ -73,7 +73,8 @@ internal sealed class ShareFixture : IDisposable
 
     /// <summary>The stored state, as "START: FIRST-LAST STATE#COUNT, ...".</summary>
     public string Stored => _coordinator.Host.StateMachine.Find(Key) is { } state
-        ? $"{state.StartOffset}: {string.Join(", ", state.Ranges.Select(r => $"{r.FirstOffset}-{r.LastOffset} {r.State}#{r.DeliveryCount}"))}"
+        ? $"{state.StartOffset}: "
+            + $"{string.Join(", ", state.Ranges.Select(r => $"{r.FirstOffset}-{r.LastOffset} {r.State}#{r.DeliveryCount}"))}"
         : "none";
 
     /// <summary>The lag that a tool computes from the stored state.</summary>
@@ -100,7 +101,8 @@ internal sealed class ShareFixture : IDisposable
     public void EnableDeadLetters()
     {
         Configure("errors.deadletterqueue.topic.name", "dlq.t");
-        Publish(new MetadataRecord(FeatureLevelRecord.RecordType, 0, new FeatureLevelRecord { Name = SupportedFeatures.ShareVersion, FeatureLevel = 2 }));
+        Publish(new MetadataRecord(
+            FeatureLevelRecord.RecordType, 0, new FeatureLevelRecord { Name = SupportedFeatures.ShareVersion, FeatureLevel = 2 }));
     }
 
     /// <summary>Moves a replica to a later leader epoch.</summary>
@@ -218,7 +220,8 @@ internal sealed class ShareFixture : IDisposable
             var acquisitions = Parts.Select(part => part.Acquisition).OfType<Acquisition>().ToList();
             acquisitions.ForEach(acquisition => acquisition.Slices.ForEach(slice => slice.Release()));
             Result = string.Join(' ', errors.Where(error => error != ErrorCode.None).Select(error => $"{error}").Concat(
-                acquisitions.SelectMany(acquisition => acquisition.Ranges).Select(r => $"{r.FirstOffset}-{r.LastOffset}#{r.DeliveryCount}")));
+                acquisitions.SelectMany(acquisition => acquisition.Ranges)
+                    .Select(r => $"{r.FirstOffset}-{r.LastOffset}#{r.DeliveryCount}")));
         }
     }
 }

@@ -1,8 +1,5 @@
-using Barnabas.Base;
-using Barnabas.Broker.Network;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Messages;
-using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
@@ -10,21 +7,7 @@ namespace Barnabas.Tests.Broker.Security.Authorization;
 public sealed class ApiRulesTests
 {
     [Fact]
-    public void Handler_without_an_authorization_rule_cannot_be_registered()
-    {
-        var apiWithoutRule = Enum.GetValues<ApiKey>()
-            .First(api => ApiRules.Find(api) is null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker));
-        Check.OnFailure = _ => { };
-        try
-        {
-            Assert.Contains("ApiRules", Assert.Throws<CheckFailedException>(
-                () => new HandlerTable(ApiListeners.Broker).Add(new EchoHandler(apiWithoutRule))).Message);
-        }
-        finally
-        {
-            Check.OnFailure = null;
-        }
-    }
+    public void Every_API_has_an_authorization_rule() => Assert.All(Enum.GetValues<ApiKey>(), api => Assert.NotNull(ApiRules.Find(api)));
 
     [Fact]
     public void Every_client_API_is_covered_by_the_recorded_responses()
@@ -35,7 +18,7 @@ public sealed class ApiRulesTests
             ApiKey.CreateDelegationToken, ApiKey.RenewDelegationToken, ApiKey.ExpireDelegationToken, ApiKey.UnregisterController];
         var recorded = AuthorizationReplay.ReadLines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
         var missing = Enum.GetValues<ApiKey>()
-            .Where(api => ApiRules.Find(api) is not null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
+            .Where(api => ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
             .Where(api => !ApiTable.Get(api).IsPrivate).Except(recorded).Except(exempt);
         Assert.Empty(missing);
     }

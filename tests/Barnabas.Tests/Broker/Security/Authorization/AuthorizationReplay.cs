@@ -33,7 +33,8 @@ public static class AuthorizationReplay
     // The fields that authorization affects. Other tests cover offsets, epochs and addresses.
     private static readonly HashSet<string> ComparedFields =
     [
-        "errorCode", "partitionErrorCode", "topicConfigErrorCode", "errorMessage", "name", "topic", "topicName", "groupId",
+        "errorCode", "acknowledgeErrorCode", "partitionErrorCode", "topicConfigErrorCode", "errorMessage", "name", "topic", "topicName",
+        "groupId",
         "transactionalId", "key", "resourceName",
         "resourceType", "principal", "user", "partitionIndex", "partition", "index", "authorizedOperations", "topicAuthorizedOperations",
         "clusterAuthorizedOperations", "operation", "subscribedTopicNames",
@@ -76,6 +77,11 @@ public static class AuthorizationReplay
                     .Replace("$user", user, StringComparison.Ordinal);
                 var response = connections[user].Send(api, version, JsonDocument.Parse(request).RootElement);
                 line[user] = Normalize(JsonNode.Parse(response.GetRawText()))?.DeepClone();
+                foreach (var group in api == "StreamsGroupDescribe" ? line[user]!["groups"]!.AsArray() : [])
+                {
+                    // Barnabas words the messages of streams groups differently.
+                    group!.AsObject().Remove("errorMessage");
+                }
             }
 
             replayed.Add(line.ToJsonString(
@@ -119,7 +125,7 @@ public static class AuthorizationReplay
             (2, 3, "seen", "some", 3), (2, 3, "seen", "some", 4), (2, 3, "old", "some", 6), (2, 3, "extended", "some", 7),
             (2, 3, "extended", "some", 11),
             (2, 4, "new-", "some", 5), (2, 4, "new-", "some", 10), (3, 3, "seen", "some", 3), (3, 3, "old", "some", 6),
-            (5, 3, "seen", "some", 4),
+            (5, 3, "seen", "some", 4), (3, 4, "team-", "some", 3), (3, 4, "team-", "some", 6),
             (2, 3, "*", "all", 2), (3, 3, "*", "all", 2), (4, 3, "kafka-cluster", "all", 2), (5, 3, "*", "all", 2),
         ];
         admin.Send("CreateAcls", 3, ParseJson($$"""{"creations":[{{string.Join(',', acls.Select(acl =>
@@ -142,12 +148,30 @@ public static class AuthorizationReplay
             Polling.Until(() => BeginTransaction(admin, id), $"a transaction of {id}");
         }
 
+        JoinShareAndStreamsGroups(admin);
         var described = admin.Send(
             "Metadata", 12, ParseJson($$"""{"topics":[{{string.Join(',', topics.Select(topic => $$"""{"name":"{{topic}}"}"""))}}]}"""));
         var ids = described.GetProperty("topics").EnumerateArray().ToDictionary(
             topic => $"${topic.GetProperty("name").GetString()}Id", topic => topic.GetProperty("topicId").GetString()!);
         ids.Add("$batch", Convert.ToBase64String(CreateBatch()));
         return ids;
+    }
+
+    // Both groups use a topic that the user "some" may not describe.
+    private static void JoinShareAndStreamsGroups(JsonKafkaConnection admin)
+    {
+        Polling.Until(
+            () => admin.Send("ShareGroupHeartbeat", 1, ParseJson("""
+                {"groupId":"team-share","memberId":"m","subscribedTopicNames":["seen","hidden"]}
+                """)).GetProperty("assignment") is { ValueKind: JsonValueKind.Object } assignment
+                && assignment.GetProperty("topicPartitions").GetArrayLength() == 2,
+            "the share group's assignment");
+        Polling.Until(
+            () => admin.Send("StreamsGroupHeartbeat", 0, ParseJson("""
+                {"groupId":"team-streams","memberId":"m","processId":"p","rebalanceTimeoutMs":1000,"activeTasks":[],"standbyTasks":[],
+                "warmupTasks":[],"topology":{"subtopologies":[{"subtopologyId":"0","sourceTopics":["absent"]}]}}
+                """)).GetProperty("errorCode").GetInt32() == 0,
+            "the streams group");
     }
 
     private static bool BeginTransaction(JsonKafkaConnection admin, string id)

@@ -41,7 +41,7 @@ internal sealed class ClientIdPrincipalBroker : IAsyncDisposable
             "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "advertised.listeners=PLAINTEXT://127.0.0.1:0",
             $"log.dirs={broker._folder.At("data")}",
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
-            "offsets.topic.num.partitions=5",
+            "offsets.topic.num.partitions=5", "share.coordinator.state.topic.num.partitions=1",
             "transaction.state.log.num.partitions=5", .. settings,
         ];
         broker._node = await BrokerNode.StartAsync(new BrokerNodeOptions
