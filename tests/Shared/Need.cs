@@ -39,6 +39,9 @@ public enum Need
     /// <summary>Apache Kafka 4.4 and Java.</summary>
     Kafka44,
 
+    /// <summary>Kafka Streams 4.3 with RocksDB, and Apache Kafka 4.3.</summary>
+    KafkaStreams,
+
     /// <summary>The tools in <c>../shared/tools</c>, and Java.</summary>
     Tools,
 
@@ -157,6 +160,7 @@ public static class Needs
         Need.NativeProgram => File.Exists(Checkout.Program) && !File.Exists(Checkout.Program + ".dll"),
         Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
         Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
+        Need.KafkaStreams => IsMet(Need.Kafka) && ApacheKafka.HasStreams,
         Need.Tools => Directory.Exists(Path.Combine(SharedTools.Folder, "tools")) && IsOnPath("java"),
         Need.Kcat => IsOnPath("kcat"),
         Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
@@ -192,7 +196,8 @@ public static class Needs
         Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
         Need.Program => "needs the built executable: ./barnabas version",
         Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
-        Need.Kafka => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
+        Need.Kafka or Need.KafkaStreams =>
+            "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
         Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
         Need.Tools => "needs Java and the maintainers' load and wire tools in ../shared/tools, which are not published",
         Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",

@@ -110,6 +110,12 @@ public sealed class GroupTypeAdminTests(QueueBrokers brokers)
         var topic = $"dlq.{queue.Name}";
         WaitForFinding(null);
         await queue.ConfigureAsync("errors.deadletterqueue.topic.name", "dead");
+        if (kind == BrokerKind.Barnabas)
+        {
+            WaitForFinding("share.version is below 2");
+            await queue.Admin.Cluster.SetFeatureAsync("share.version", 2);
+        }
+
         WaitForFinding("does not start with 'dlq.'");
         await queue.ConfigureAsync("errors.deadletterqueue.topic.name", topic);
         WaitForFinding($"topic {topic} does not exist");

@@ -32,6 +32,9 @@ internal sealed class BrokerProcess : IDisposable
     // The cluster ID, if several controllers bootstrap the cluster together.
     private string? _quorumClusterId;
 
+    // The arguments that format a node of a cluster that several Kafka controllers bootstrap together.
+    private string[]? _kafkaQuorumArguments;
+
     // The virtual host on which the broker runs, or null for the local host.
     private (VirtualHosts All, int Number)? _host;
 
@@ -55,7 +58,8 @@ internal sealed class BrokerProcess : IDisposable
         _extraListeners = _settings.Remove("listeners", out var more) ? "," + more : "";
     }
 
-    public BrokerKind Kind { get; }
+    /// <summary>The implementation for the next start.</summary>
+    public BrokerKind Kind { get; set; }
 
     public string DataFolder { get; }
 
@@ -132,17 +136,24 @@ internal sealed class BrokerProcess : IDisposable
             brokers[i]._settings["controller.quorum.voters"] = voters;
         }
 
-        try
+        return StartTogether(brokers);
+    }
+
+    /// <summary>Starts a cluster of combined Kafka 4.4 nodes with Kafka's default features and a dynamic controller quorum.</summary>
+    public static BrokerProcess[] StartKafkaQuorum(int count, IReadOnlyDictionary<string, string> changes)
+    {
+        BrokerProcess[] brokers =
+            [.. Enumerable.Range(0, count).Select(_ => new BrokerProcess(BrokerKind.Kafka44, null, Ports.Take(), changes))];
+        var voters = brokers.Select((broker, index) => $"{index + 1}@{broker.BootstrapController}:{NewClusterId()}");
+        string[] arguments = ["-t", NewClusterId(), "--initial-controllers", string.Join(',', voters)];
+        foreach (var (index, broker) in brokers.Index())
         {
-            Array.ForEach(brokers, broker => broker.Launch());
-            Array.ForEach(brokers, broker => broker.WaitUntilReady());
-            return brokers;
+            broker._kafkaQuorumArguments = arguments;
+            broker._settings["node.id"] = $"{index + 1}";
+            broker._settings["controller.quorum.bootstrap.servers"] = string.Join(',', brokers.Select(each => each.BootstrapController));
         }
-        catch
-        {
-            Array.ForEach(brokers, broker => broker.Dispose());
-            throw;
-        }
+
+        return StartTogether(brokers);
     }
 
     /// <summary>Starts a broker of the given kind that joins the cluster of a combined node.</summary>
@@ -179,12 +190,27 @@ internal sealed class BrokerProcess : IDisposable
         Kill();
     }
 
+    private static BrokerProcess[] StartTogether(BrokerProcess[] brokers)
+    {
+        try
+        {
+            Array.ForEach(brokers, broker => broker.Launch());
+            Array.ForEach(brokers, broker => broker.WaitUntilReady());
+            return brokers;
+        }
+        catch
+        {
+            Array.ForEach(brokers, broker => broker.Dispose());
+            throw;
+        }
+    }
+
     private void Launch()
     {
         _settings["listeners"] =
             $"PLAINTEXT://{Bootstrap}{(controller is null ? $",CONTROLLER://{BootstrapController}" : "")}{_extraListeners}";
         _settings.TryAdd("advertised.listeners", $"PLAINTEXT://{Bootstrap}{_extraListeners}");
-        if (_quorumClusterId is null)
+        if (_quorumClusterId is null && _kafkaQuorumArguments is null)
         {
             _settings["controller.quorum.bootstrap.servers"] = BootstrapController;
         }
@@ -193,8 +219,10 @@ internal sealed class BrokerProcess : IDisposable
         File.WriteAllLines(PropertiesFile, _settings.Select(setting => $"{setting.Key}={setting.Value}"));
         if (Kind != BrokerKind.Barnabas && !File.Exists(Path.Combine(DataFolder, "meta.properties")))
         {
-            string[] cluster = controller is null ? ["--standalone", "-t", NewClusterId()] : ["-t", controller.ClusterId];
-            Format(["format", .. cluster, "-c", PropertiesFile, .. KafkaFormatArguments]);
+            var cluster = _kafkaQuorumArguments
+                ?? (controller is null ? ["--standalone", "-t", NewClusterId()] : ["-t", controller.ClusterId]);
+            using var tools = new KafkaTools { IsKafka44 = Kind == BrokerKind.Kafka44 };
+            tools.Run("storage", ["format", .. cluster, "-c", PropertiesFile, .. KafkaFormatArguments]);
         }
 
         process?.Dispose();
@@ -204,15 +232,6 @@ internal sealed class BrokerProcess : IDisposable
                 ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], _tempFolder!.Path,
                     QuorumEnvironment)
                 : ChildProcess.Start(Program, ["start", PropertiesFile], _tempFolder!.Path, QuorumEnvironment);
-    }
-
-    private void Format(string[] arguments)
-    {
-        // The shared JVM has only the tools of Kafka 4.3.1, so other versions are formatted in a separate process.
-        using var tools = new KafkaTools();
-        (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
-            : Command.Run("/usr/bin/env",
-                [$"KAFKA_VERSION={KafkaVersion}", ApacheKafka.GetLauncher(KafkaVersion), "storage", .. arguments])).Succeeded();
     }
 
     /// <summary>Kills the process with SIGKILL.</summary>

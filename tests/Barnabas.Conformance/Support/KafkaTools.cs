@@ -18,17 +18,22 @@ public sealed class KafkaTools : IDisposable
     /// <summary>The timeout is long because, under parallel tests, a tool may get only a tenth of a core.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
-    private static readonly ConcurrentStack<Process> Idle = new();
+    private static readonly ConcurrentStack<Process> Idle43 = new(), Idle44 = new();
 
     private Process? host;
 
     static KafkaTools() => AppDomain.CurrentDomain.ProcessExit += (_, _) =>
     {
-        while (Idle.TryPop(out var remaining))
+        while (Idle43.TryPop(out var remaining) || Idle44.TryPop(out remaining))
         {
             KillHost(remaining);
         }
     };
+
+    /// <summary>True for the tools of Kafka 4.4, false for those of Kafka 4.3.</summary>
+    internal bool IsKafka44 { get; init; }
+
+    private ConcurrentStack<Process> Idle => IsKafka44 ? Idle44 : Idle43;
 
     /// <summary>Runs the tool kafka-NAME.sh with the given standard input.</summary>
     internal CommandResult RunWithInput(string input, string name, params string[] arguments)
@@ -71,13 +76,14 @@ public sealed class KafkaTools : IDisposable
         process.Dispose();
     }
 
-    private static Process StartHost()
+    private Process StartHost()
     {
         var start = new ProcessStartInfo("java",
         [
             "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
             ApacheKafka.LogOption,
-            "-cp", ApacheKafka.ClassPath, Checkout.At("tests/Barnabas.Conformance/clients/java/ToolHost.java"),
+            "-cp", IsKafka44 ? ApacheKafka.ClassPath44 : ApacheKafka.ClassPath,
+            Checkout.At("tests/Barnabas.Conformance/clients/java/ToolHost.java"),
         ])
         {
             RedirectStandardInput = true,

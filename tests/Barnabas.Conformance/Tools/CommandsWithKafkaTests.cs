@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Barnabas.Conformance.Support;
 using Barnabas.Conformance.Transactions;
@@ -9,9 +10,13 @@ namespace Barnabas.Conformance.Tools;
 public sealed class CommandsWithKafkaTests
 {
     [BrokerFact(Need.Kafka, Need.Program), Trait("Category", "Slow")]
-    public void Config_txn_bench_doctor_and_cluster_commands_work_against_Kafka()
+    public void Config_txn_bench_doctor_cluster_and_migrate_commands_work_against_Kafka()
     {
-        using var broker = BrokerProcess.Start(BrokerKind.Kafka);
+        using var broker = BrokerProcess.Start(BrokerKind.Kafka, new Dictionary<string, string>
+        {
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["allow.everyone.if.no.acl.found"] = "true",
+        });
         CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", broker.Bootstrap]);
         JsonElement Row(params string[] words) =>
             JsonDocument.Parse(Assert.Single(Run([.. words, "-o", "jsonl"]).Succeeded().Text.TrimEnd().Split('\n'))).RootElement;
@@ -60,6 +65,31 @@ public sealed class CommandsWithKafkaTests
         Expect("elect", "already lead");
         Assert.Equal("9:1", Cell(Row("config", "get", "topic", "t", "leader.replication.throttled.replicas"), "value"));
         Assert.DoesNotContain("throttled", Run("config", "get", "broker", "1").Succeeded().Text);
+        CheckMigration(broker);
+    }
+
+    private static void CheckMigration(BrokerProcess kafka)
+    {
+        CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", kafka.Bootstrap]);
+        using var folder = new TemporaryFolder();
+        var (lines, file) = (File.ReadAllLines(kafka.PropertiesFile), folder.At("server.properties"));
+
+        File.WriteAllText(file, string.Join("\r\n", lines), new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
+        Assert.EndsWith("no blockers found\n", Run("migrate", "check", file).Succeeded().Text);
+
+        // With this file, Barnabas would start without the authorizer that Kafka runs with.
+        File.WriteAllLines(file, lines.Where(line => !line.StartsWith("authorizer.", StringComparison.Ordinal)));
+        var differing = Run("migrate", "check", file);
+        Assert.Contains("unchecked: node 1: the running broker has values for authorizer.class.name that", differing.Text);
+        Assert.Equal(2, differing.ExitCode);
+
+        // Metadata omits this topic, which might be tiered.
+        Run("topic", "create", "hidden").Succeeded();
+        Run("acl", "add", "User:ANONYMOUS", "all", "topic:hidden", "--deny").Succeeded();
+        Polling.Until(() => !Run("topic", "list").Succeeded().Text.Contains("hidden", StringComparison.Ordinal));
+        var restricted = Run("migrate", "check", kafka.PropertiesFile);
+        Assert.Contains("unchecked: the use of tiered storage was not checked for these topics: hidden;", restricted.Text);
+        Assert.Equal(2, restricted.ExitCode);
     }
 
     private static string Cell(JsonElement row, string name) => row.GetProperty(name).ToString();

@@ -212,10 +212,9 @@ internal static class GroupCommands
             var table = new Table("group", "state", "partitions with offsets");
             foreach (var name in parsed.GetValue(names)!)
             {
-                var group = await ResourceNames.QueryGroupAsync(admin, name, admin.Groups.DescribeAsync, cancellationToken)
-                    .ConfigureAwait(false);
-                table.Add(name, $"{group.State}",
-                    (await admin.Groups.GetOffsetsAsync(name, cancellationToken).ConfigureAwait(false)).Count);
+                var state = await ResourceNames.QueryGroupAsync(
+                    admin, name, (group, token) => GetStateAsync(admin, group, token), cancellationToken).ConfigureAwait(false);
+                table.Add(name, $"{state}", (await admin.Groups.GetOffsetsAsync(name, cancellationToken).ConfigureAwait(false)).Count);
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancellationToken).ConfigureAwait(false))
@@ -224,5 +223,24 @@ internal static class GroupCommands
                 Console.Error.WriteLine("deleted");
             }
         });
+    }
+
+    // While share.version or streams.version is 0, brokers list and delete the groups of that type, but do not describe them.
+    private static async Task<GroupState> GetStateAsync(Admin admin, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await admin.Groups.DescribeAsync(name, cancellationToken).ConfigureAwait(false)).State;
+        }
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
+        {
+            var groups = await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false);
+            if (groups.FirstOrDefault(group => group.Id == name) is { } listed)
+            {
+                return listed.State;
+            }
+
+            throw;
+        }
     }
 }

@@ -69,6 +69,12 @@ internal static class ResourceNames
         catch (BarnabasException exception) when (exception.Error is ErrorCode.GroupIdNotFound or ErrorCode.TransactionalIdNotFound)
         {
             var names = (await list().ConfigureAwait(false)).ToList();
+            if (exception.Error == ErrorCode.GroupIdNotFound && names.Contains(name))
+            {
+                throw new ArgumentException($"the cluster lists group '{name}', but does not describe it; check with "
+                    + "'barnabas cluster features' that share.version and streams.version are enabled");
+            }
+
             throw new ArgumentException(
                 $"there is no {kind} '{name}'; " + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
                 : names.Count == 0 ? "the cluster has none"

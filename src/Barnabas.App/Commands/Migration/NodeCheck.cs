@@ -24,6 +24,8 @@ namespace Barnabas.App.Commands.Migration;
 /// </summary>
 internal sealed class NodeCheck
 {
+    private const string ZooKeeperKey = "zookeeper.connect";
+
     /// <summary>The keys whose Java classes Barnabas ignores, although clients would notice the difference.</summary>
     private static readonly string[] GroupPluginKeys =
     [
@@ -40,9 +42,10 @@ internal sealed class NodeCheck
         (File, _review) = (arguments.File!, new ConfigReview(resolver));
         try
         {
-            Config = ConfigLoader.Load(
+            var config = ConfigLoader.Load(
                 new ConfigInputs { File = File, Environment = environment, AllowPublic = arguments.AllowPublic, Review = _review },
                 _warnings.Add);
+            Config = IsOtherFile ? null : config;
         }
         catch (StartupException exception) when (_review.Settings is not null)
         {
@@ -69,6 +72,11 @@ internal sealed class NodeCheck
 
     public IReadOnlyList<MigrationFinding> Findings => _findings;
 
+    private bool HasRoles => _review.Settings?.GetValueOrDefault("process.roles") is { Origin: not SingleNodeProfile.Origin };
+
+    // The defaults of Barnabas would turn any file, such as a client's, into a node.
+    private bool IsOtherFile => _review.Settings is { } settings && !HasRoles && !settings.ContainsKey(ZooKeeperKey);
+
     /// <summary>Checks a file as <c>barnabas start</c> would with these arguments and this environment.</summary>
     public static NodeCheck Run(StartArguments arguments, IEnumerable<KeyValuePair<string, string>> environment)
     {
@@ -79,7 +87,12 @@ internal sealed class NodeCheck
             check = new NodeCheck(arguments, environment, HostResolver.System) { LocalClusterId = clusterId };
         }
 
-        if (check._review.Settings is { } settings)
+        if (check.IsOtherFile)
+        {
+            check._findings.Clear();
+            check.Add(Severity.Unchecked, $"{check.File} has no process.roles; specify the server.properties of a Kafka node");
+        }
+        else if (check._review.Settings is { } settings)
         {
             check.CheckSettings(settings);
         }
@@ -93,9 +106,12 @@ internal sealed class NodeCheck
     /// <summary>Returns true if an error in the file has this message.</summary>
     public bool HasError(string message) => _review.Errors.Exists(error => error.Message == message);
 
+    /// <summary>Returns true if Barnabas accepts a key and ignores it.</summary>
+    public static bool IsIgnored(string key) => HarmlessKeys.All.Contains(ConfigLoader.Find(key)?.Name);
+
     /// <summary>Describes the keys that Barnabas accepts and ignores, or returns null if there are none.</summary>
     public static string? DescribeIgnoredKeys(IEnumerable<string> keys) =>
-        keys.Where(key => HarmlessKeys.All.Contains(ConfigLoader.Find(key)?.Name)).Order(StringComparer.Ordinal).ToList() is [_, ..] ignored
+        keys.Where(IsIgnored).Order(StringComparer.Ordinal).ToList() is [_, ..] ignored
             ? $"these settings have no effect in Barnabas: {string.Join(", ", ignored)}" : null;
 
     // Each name gets a different address from the range for documentation, which is neither loopback nor local.
@@ -125,10 +141,9 @@ internal sealed class NodeCheck
 
     private void CheckSettings(Dictionary<string, ConfigSetting> settings)
     {
-        if (settings.TryGetValue("zookeeper.connect", out var zooKeeper)
-            && settings.GetValueOrDefault("process.roles") is null or { Origin: SingleNodeProfile.Origin })
+        if (!HasRoles)
         {
-            Add(Severity.Blocker, $"{zooKeeper.Origin}: {ClusterCheck.ZooKeeperMode}");
+            Add(Severity.Blocker, $"{settings[ZooKeeperKey].Origin}: {ClusterCheck.ZooKeeperMode}");
         }
 
         foreach (var setting in GroupPluginKeys.Select(settings.GetValueOrDefault).OfType<ConfigSetting>())

@@ -23,7 +23,7 @@ internal static class RunningConfigCheck
         var running = GetValues(entries, ConfigSource.File);
         IEnumerable<(Severity Severity, string? Message)> findings = node?.Config is null
             ? CheckWithoutFile(dynamic.Concat(running))
-            : [.. CheckDynamic(node, clusterWide, perBroker), (Severity.Note, DescribeOverrides(node, running))];
+            : [.. CheckDynamic(node, clusterWide, perBroker), (Severity.Unchecked, DescribeOverrides(node, running))];
         var ignored = NodeCheck.DescribeIgnoredKeys(dynamic.Select(setting => setting.Key).Distinct());
         return findings.Append((Severity.Note, ignored is not null ? $"dynamic configuration: {ignored}" : null))
             .Where(finding => finding.Item2 is not null).Select(finding => new MigrationFinding(finding.Item1, id, finding.Item2!));
@@ -88,14 +88,17 @@ internal static class RunningConfigCheck
             .Select(setting => KeyValuePair.Create(setting.Key, setting.Value!));
     }
 
-    // Kafka may have been started with --override, with another file, or before the file was edited.
+    // Kafka may have been started with --override, with another file, or before the file was edited. Barnabas would then run with other
+    // settings than Kafka, for example without its authorizer or with a shorter retention.
     private static string? DescribeOverrides(NodeCheck node, Dictionary<string, string?> running)
     {
-        var keys = running.Where(setting => ConfigLoader.Find(setting.Key) is not null && !node.IsDiscarded(setting.Key)
+        var keys = running.Where(setting => ConfigLoader.Find(setting.Key) is not null
+                && !NodeCheck.IsIgnored(setting.Key) && !node.IsDiscarded(setting.Key)
                 && (node.Config!.Static.GetValueOrDefault(setting.Key) is not { } own
                     || (setting.Value is not null && !ConfigRules.Items(own.Value).SequenceEqual(ConfigRules.Items(setting.Value)))))
             .Select(setting => setting.Key).Order(StringComparer.Ordinal).ToList();
         return keys.Count == 0 ? null
-            : $"the running broker has values for {string.Join(", ", keys)} that {node.File} does not have; Barnabas will use the file";
+            : $"the running broker has values for {string.Join(", ", keys)} that {node.File} does not have; check that this is the node's "
+                + "file, add any values from --override to it, and restart Kafka if you have edited it";
     }
 }

@@ -5,6 +5,7 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
@@ -26,8 +27,7 @@ public final class ToolHost {
     public static void main(String[] ignored) throws Exception {
         PrintStream answers = System.out;
         BufferedReader requests = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
-        org.apache.kafka.common.utils.Exit.setExitProcedure((code, message) -> exit(code));
-        org.apache.kafka.common.utils.Exit.setHaltProcedure((code, message) -> exit(code));
+        interceptExits();
         for (String line = requests.readLine(); line != null; line = requests.readLine()) {
             String[] words = line.split(" ", -1);
             String[] arguments = new String[words.length - 2];
@@ -45,6 +45,20 @@ public final class ToolHost {
         }
     }
 
+    /** Uses reflection, because Kafka 4.4 has the class Exit in another package than Kafka 4.3. */
+    private static void interceptExits() throws ReflectiveOperationException {
+        ClassLoader loader = ClassLoader.getSystemClassLoader();
+        String name = "org.apache.kafka.common.utils."
+            + (loader.getResource("org/apache/kafka/common/utils/internals/Exit.class") == null ? "Exit" : "internals.Exit");
+        Class<?> type = Class.forName(name + "$Procedure");
+        Object procedure = Proxy.newProxyInstance(loader, new Class<?>[] {type}, (proxy, method, arguments) -> {
+            end((int) arguments[0]);
+            throw new Exited();
+        });
+        Class.forName(name).getMethod("setExitProcedure", type).invoke(null, procedure);
+        Class.forName(name).getMethod("setHaltProcedure", type).invoke(null, procedure);
+    }
+
     private static void run(Method main, String[] arguments) throws IllegalAccessException {
         try {
             main.invoke(null, (Object) arguments);
@@ -54,11 +68,6 @@ public final class ToolHost {
                 thrown.getCause().printStackTrace();
             end(1);
         }
-    }
-
-    private static void exit(int code) {
-        end(code);
-        throw new Exited();
     }
 
     /** The first exit counts: some tools catch what stands for it here, and would end a second time. */

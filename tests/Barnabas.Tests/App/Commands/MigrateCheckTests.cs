@@ -58,12 +58,13 @@ public sealed class MigrateCheckTests(CommandShell shell)
     }
 
     [Fact]
-    public async Task File_of_another_host_passes_and_no_directory_is_created()
+    public async Task File_that_differs_from_the_running_broker_does_not_pass_and_no_directory_is_created()
     {
         var data = Path.Join(shell.Folder, "never-created");
-        var result = await shell.CallAsync($"migrate check {shell.Save($"{Loopback}log.dirs={data}")}");
-        Assert.EndsWith("no blockers found; some checks were skipped\n", result.Output);
-        Assert.Equal((0, false), (result.Code, Directory.Exists(data)));
+        var result = await shell.CallAsync($"migrate check {shell.Save($"{Loopback}log.dirs={data}")} -o json");
+        Assert.Matches("the running broker has values for .*log.dirs", Assert.Single(GetFindings(result, "unchecked")));
+        Assert.Contains("data directories are not on this host", Assert.Single(GetFindings(result, "skipped")));
+        Assert.Equal((2, false), (result.Code, Directory.Exists(data)));
     }
 
     [Fact]
@@ -75,6 +76,17 @@ public sealed class MigrateCheckTests(CommandShell shell)
         Assert.Equal(2, (await shell.CallAsync("migrate check missing.properties")).Code);
         Assert.Equal(2, (await shell.CallAsync("migrate check")).Code);
         Assert.Equal(2, (await shell.CallAsync($"migrate check {shell.Save(Loopback + "node.id=7")}")).Code);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("security.protocol=SSL\nssl.truststore.location=/missing/ca.p12")]
+    [InlineData("version=1\nnode.id=1")]
+    public async Task File_that_is_not_of_a_Kafka_node_is_not_checked_with_the_defaults(string text)
+    {
+        var result = await shell.CallAsync($"migrate check {shell.Save(text)} -o json");
+        Assert.Contains("has no process.roles", Assert.Single(GetFindings(result, "unchecked")));
+        Assert.Equal(2, result.Code);
     }
 
     [Fact]

@@ -24,7 +24,10 @@ public sealed class DynamicKeysTests
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line =>
             line.Split('\t')).ToList();
-        Assert.Empty(
+
+        // Kafka 4.4 does not have the key of KIP-1395.
+        Assert.Equal(
+            ["group.share.max.release.backoff.ms"],
             ConfigTable.Broker.Keys.Where(key => !key.IsBarnabasSpecific).Select(key => key.Name).Except(rows.Select(row => row[0])));
         await using var node = await TestNode.Start();
         using var client = node.Connect();
