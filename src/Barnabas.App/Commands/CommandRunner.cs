@@ -52,5 +52,12 @@ internal static class CommandRunner
         or CaptureException or SourceUnavailableException;
 
     /// <summary>Prints an expected failure, and returns the exit code. A broken pipe is normal in a pipeline, and prints nothing.</summary>
-    public static int Report(Exception exception) => exception is BrokenPipeException ? BrokenPipe : ErrorOutput.Report(exception.Message);
+    public static int Report(Exception exception) => exception switch
+    {
+        BrokenPipeException => BrokenPipe,
+
+        // The file functions of .NET reject such a name, which typically comes from a shell variable that is not set.
+        ArgumentException { ParamName: "path" } => ErrorOutput.Report("the name of a file or directory is empty or invalid"),
+        _ => ErrorOutput.Report(exception.Message),
+    };
 }

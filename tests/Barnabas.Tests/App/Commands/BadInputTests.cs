@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Barnabas.App;
 using Barnabas.App.Commands;
+using Barnabas.App.Commands.Migration;
 using Barnabas.App.KafkaScripts;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
@@ -116,6 +117,10 @@ public sealed class BadInputTests : IAsyncLifetime
     }
 
     [Fact]
+    public Task Empty_path_is_reported_in_plain_words() =>
+        CheckAsync([["log", "replay", ""], ["log", "verify", ""], ["capture", "check", ""]]);
+
+    [Fact]
     public void Internal_error_has_a_distinct_exit_code()
     {
         Assert.Equal(CrashHandler.InternalError, CrashHandler.Report(new KeyNotFoundException()));
@@ -139,8 +144,10 @@ public sealed class BadInputTests : IAsyncLifetime
             ShellResult? result = null;
             var exception = await Record.ExceptionAsync(async () => result = await InProcessCommands.RunAsync(args));
 
+            var isExpected = result?.Code is 0 or 1 || (args[0] == MigrateCommand.Name && result?.Code == MigrateCommand.Incomplete);
+
             // "(Parameter '" identifies a .NET argument exception message, which means nothing to a user.
-            if (result is not { Code: 0 or 1 } || result.Errors.Contains("   at ") || result.Errors.Contains("(Parameter '"))
+            if (!isExpected || result!.Errors.Contains("   at ") || result.Errors.Contains("(Parameter '"))
             {
                 var shown = string.Join(' ', args.Select(arg => $"'{arg[..Math.Min(arg.Length, 60)]}'"));
                 findings.Add(
