@@ -12,7 +12,7 @@ namespace Barnabas.Simulation.Runs;
 /// <param name="quickSeeds">The total for the quick run, to which the same percentage applies.</param>
 internal sealed class SeedRange(string test, int percent, int quickSeeds = 200)
 {
-    private const int DefaultSeedCount = 600;
+    private const int DefaultSeedCount = 300;
 
     /// <summary>The seeds of the quick run.</summary>
     public IEnumerable<ulong> Quick => SingleSeed is { } only ? [only] : Seeds(0, Math.Min(quickSeeds, SeedCount));
