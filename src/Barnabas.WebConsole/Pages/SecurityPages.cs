@@ -19,8 +19,7 @@ internal static class SecurityPages
         var grid = users is null ? null : new Listing<UserInfo>(
             visit, "users", users, user => user.Name,
             new("User", user => user.Name, user => user.Name),
-            new("Mechanisms", user => string.Join(", ", user.Mechanisms.Select(
-                mechanism => mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512"))),
+            new("Mechanisms", user => string.Join(", ", user.Mechanisms.Select(Wording.ScramName))),
             new(Column.Actions, user => Cell.From(visit.FilterActions(
                 new Link("ACLs", Links.To("acls", ("q", $"User:{user.Name}"))),
                 Link.Change("Change password", Links.To("set-password", ("existing", user.Name))),

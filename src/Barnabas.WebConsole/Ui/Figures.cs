@@ -48,11 +48,7 @@ internal static class Figures
     public static string Time(long timestampMs) => timestampMs < 0 ? "none" : RecordTime.Format(timestampMs).Replace('T', ' ').TrimEnd('Z');
 
     /// <summary>Lists the first few items, and counts the others.</summary>
-    public static string List<T>(IEnumerable<T> items)
-    {
-        var all = items.ToList();
-        return string.Join(", ", all.Take(MaxListed)) + (all.Count > MaxListed ? $" and {Count(all.Count - MaxListed)} more" : "");
-    }
+    public static string List<T>(IEnumerable<T> items) => Wording.List(items, MaxListed);
 
     private static string Round(double number, string unit) =>
         number.ToString(number < 100 ? "0.#" : "0", CultureInfo.InvariantCulture) + unit;

@@ -4,6 +4,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Security;
 
@@ -31,7 +32,7 @@ internal static class UserCommands
         }
 
         var users = await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false);
-        if (users.FirstOrDefault(item => item.Name == user)?.Mechanisms.Select(GetMechanismName).ToList() is not { } mechanisms
+        if (users.FirstOrDefault(item => item.Name == user)?.Mechanisms.Select(Wording.ScramName).ToList() is not { } mechanisms
             || (mechanism is not null && !mechanisms.Contains(mechanism)))
         {
             return;
@@ -39,7 +40,7 @@ internal static class UserCommands
 
         var removesAll = mechanism is null || mechanisms.Count == 1;
         var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user
-            && (removesAll || GetMechanismName(caller.Sasl) == mechanism);
+            && (removesAll || Wording.ScramName(caller.Sasl) == mechanism);
 
         // A caller that authenticated with PLAIN or OAUTHBEARER as another user keeps its access without any SCRAM user.
         var hasOtherAccess = caller.Sasl is SaslMechanism.Plain or SaslMechanism.OAuthBearer;
@@ -56,7 +57,7 @@ internal static class UserCommands
         var table = new Table("user", "logs in by");
         foreach (var user in await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false))
         {
-            table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(GetMechanismName)));
+            table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(Wording.ScramName)));
         }
 
         return table;
@@ -157,7 +158,4 @@ internal static class UserCommands
 
     private static async Task<bool> ExistsAsync(Admin admin, string name, CancellationToken cancellationToken) =>
         (await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false)).Any(user => user.Name == name);
-
-    private static string GetMechanismName(SaslMechanism mechanism) =>
-        mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 }
