@@ -14,7 +14,7 @@ internal sealed class Options
         usage: KAFKA_HOME=DIRECTORY bench/compare [OPTION]...
 
         Runs the same load on Barnabas and on Apache Kafka in turn, and prints each median with its range. KAFKA_HOME is an unpacked
-        download of Apache Kafka 4. All workloads together need about 12 GB of disk space, and 15 minutes on two cores.
+        download of Apache Kafka 4. All workloads together need about 12 GB of disk space, and 25 minutes on two cores.
 
           --only NAME,...     run these workloads; "topics" selects all topics-N
           --rounds N          the number of measured runs of each workload on each broker (default: 3)
