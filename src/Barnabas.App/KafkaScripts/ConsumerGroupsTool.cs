@@ -132,7 +132,7 @@ internal static class ConsumerGroupsTool
             JavaStyleError? groupError = null;
             try
             {
-                await DescribeAsync(admin, groups[0], cancellationToken).ConfigureAwait(false);
+                await RejectOtherTypesAsync(admin, groups[0], cancellationToken).ConfigureAwait(false);
                 await admin.Groups.DeleteOffsetsAsync(groups[0], known, cancellationToken).ConfigureAwait(false);
             }
             catch (AdminException exception) when (exception.Failures is [var single] && single.Item == groups[0])
@@ -173,6 +173,18 @@ internal static class ConsumerGroupsTool
         var group = await admin.Groups.DescribeAsync(id, cancellationToken).ConfigureAwait(false);
         return group.Kind is not (GroupKind.Share or GroupKind.Streams) ? group
             : throw new InvalidDataException($"Group {id} is not a consumer group. Use 'barnabas group' for share and streams groups.");
+    }
+
+    private static async Task RejectOtherTypesAsync(Admin admin, string id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await DescribeAsync(admin, id, cancellationToken).ConfigureAwait(false);
+        }
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
+        {
+            // The request that follows reports this error in the words of Kafka's tool.
+        }
     }
 
     // Omits groups of other protocols, such as Kafka Connect.

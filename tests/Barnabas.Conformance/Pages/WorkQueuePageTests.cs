@@ -17,6 +17,7 @@ public sealed class WorkQueuePageTests : IDisposable
     public void Commands_print_what_the_page_shows()
     {
         _runner.Start("barnabas start --listen 9092");
+        _runner.Run(Snippets.With("docs/develop/work-queues.md", "share.version=2"));
         foreach (var (command, output) in Snippets.In("docs/develop/work-queues.md", "console").SelectMany(Transcript.Parse))
         {
             Assert.Equal(output, Run(command).TrimEnd());
@@ -40,7 +41,7 @@ public sealed class WorkQueuePageTests : IDisposable
         Assert.Equal(["3", "4", "5", "6"], _runner.Run($"{Consume} --exit").Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
         Assert.Contains("workers is a share group; add --share", Run("barnabas consume jobs -g workers || true"));
         Assert.Contains("use --from", Run($"{Consume} -X auto.offset.reset=earliest || true"));
-        Assert.Contains("--where cannot be combined with a group", Run($"{Consume} --where 'offset > 1' || true"));
+        Assert.Contains("--share cannot be combined with --where", Run($"{Consume} --where 'offset > 1' || true"));
         Assert.Contains("\"protocol\":\"Share\"", Run("barnabas group list -o jsonl"));
         _runner.Run("barnabas group seek workers --all-topics --to 5 --execute");
         Assert.Equal("6\n", _runner.Run($"{Consume} --exit"));
