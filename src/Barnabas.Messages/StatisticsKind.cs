@@ -11,6 +11,9 @@ public enum StatisticsKind : sbyte
 
     /// <summary>The first unread records at committed offsets. Only brokers send this request.</summary>
     UnreadRecords,
+
+    /// <summary>The status of the mirrors, and of the mirrored partitions that the broker leads.</summary>
+    Mirrors,
 }
 
 /// <summary>The series of a node's history, in their order in the response. Rates are per second.</summary>
