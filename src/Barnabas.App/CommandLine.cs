@@ -9,6 +9,7 @@ using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Doctor;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Commands.Migration;
+using Barnabas.App.Commands.Mirroring;
 using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Commands.Schedules;
 using Barnabas.App.Commands.Security;
@@ -74,6 +75,7 @@ internal static class CommandLine
             StartOptions.ForStart().Command, ConsoleCommand.CreateCommand(), TopicCommands.CreateCommand(),
             ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
             GroupCommands.CreateCommand(), ScheduleCommands.CreateCommand(), CaptureCommands.CreateCommand(),
+            MirrorCommands.CreateCommand(),
             ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
             LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),
