@@ -3,6 +3,7 @@ using Barnabas.App.Commands.Security;
 using Barnabas.App.Output;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
+using Barnabas.Connect;
 using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.App.Commands;
@@ -49,7 +50,7 @@ internal static class CommandRunner
     /// <summary>True for a failure that input or the environment causes, and whose message is written for the user.</summary>
     public static bool IsExpected(Exception exception) => exception is BarnabasException or ArgumentException or IOException
         or InvalidDataException or UnauthorizedAccessException or PlatformNotSupportedException or StartupException
-        or CaptureException or SourceUnavailableException;
+        or ConnectException or SourceUnavailableException;
 
     /// <summary>Prints an expected failure, and returns the exit code. A broken pipe is normal in a pipeline, and prints nothing.</summary>
     public static int Report(Exception exception) => exception switch

@@ -9,8 +9,8 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Administering.Membership;
+using Barnabas.Connect;
 using Barnabas.Connect.Capture.Pipeline;
-using Barnabas.Connect.Capture.Sources;
 using Barnabas.WebConsole;
 
 namespace Barnabas.App.Web;
@@ -70,7 +70,7 @@ internal sealed class ConsoleCommands : IConsoleCommands
         {
             return await CaptureCommands.DescribeAsync(await CaptureCommands.ListAsync(admin, token), configure, token);
         }
-        catch (CaptureException error)
+        catch (ConnectException error)
         {
             throw new BarnabasException(
                 (error.InnerException as BarnabasException)?.Error ?? Base.ErrorCode.UnknownServerError, error.Message);

@@ -200,7 +200,7 @@ internal sealed class BatchSender
             batch.MayBeWritten |= queue.InFlight.Contains(batch);
             failure = batch.MayBeWritten ? failure with { Message = $"{failure.Message}; the record may have been written" } : failure;
             queue.Sequence.Abandon(batch);
-            Transactions?.Fail(failure);
+            Transactions?.Fail(failure, queue.Topic);
         }
 
         ClientTelemetry.RecordSent(queue.Topic, batch.Count, Core.Loop.NowUs - batch.OpenedUs, failure);

@@ -20,10 +20,10 @@ internal sealed class ProducerCore : IAsyncDisposable
     private readonly DeliveryTimeoutMonitor _deliveryTimeouts;
     private int _isDisposed;
 
-    public ProducerCore(ConnectionSettings connections, ProducerSettings settings)
+    public ProducerCore(ConnectionSettings connections, ProducerSettings settings, bool allowAutoCreateTopics = true)
     {
         _settings = settings;
-        _core = new ClientCore(connections, allowAutoCreateTopics: true);
+        _core = new ClientCore(connections, allowAutoCreateTopics);
         _sender = new BatchSender(_core, settings);
         _topics = new ProducerTopics(topic => new TopicQueues(topic, _sender, settings));
         ScheduleTopics = new VerifiedScheduleTopics(_core, settings);

@@ -1,7 +1,6 @@
 using System.Text;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Tests.Config;
 
@@ -50,7 +49,7 @@ public sealed class SettingsFileTests : IDisposable
         File.WriteAllText(Path.Combine(_folder, "ca.pem"), "");
         var source = Load("source.tls.ca=ca.pem").Source;
         Assert.Equal((Path.Combine(_folder, "ca.pem"), SourceTls.VerifyFull), (source.CaFile, source.Hosts[0].Tls));
-        Assert.Contains("has no effect", Assert.Throws<CaptureException>(() => Load("source.tls.ca=ca.pem\nsource.tls=require")).Message);
+        Assert.Contains("has no effect", Assert.Throws<ConnectException>(() => Load("source.tls.ca=ca.pem\nsource.tls=require")).Message);
     }
 
     [Theory]
@@ -129,14 +128,14 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("source=postgresql://u:hunter2@db", "has no database")]
     public void Mistake_is_reported_without_the_password(string line, string expected)
     {
-        var failure = Assert.Throws<CaptureException>(() => Load(line));
+        var failure = Assert.Throws<ConnectException>(() => Load(line));
         Assert.Contains(expected, failure.Message);
         Assert.DoesNotContain("hunter2", failure.ToString());
     }
 
     [Fact]
     public void Missing_file_is_reported() => Assert.EndsWith(
-        "none does not exist", Assert.Throws<CaptureException>(() => SettingsFile.Load(Path.Combine(_folder, "none"))).Message);
+        "none does not exist", Assert.Throws<ConnectException>(() => SettingsFile.Load(Path.Combine(_folder, "none"))).Message);
 
     private CaptureSettings Load(string lines, string prefix = Minimal)
     {

@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Connect.Capture.Pipeline;
-using Barnabas.Connect.Capture.Sources;
 using Barnabas.Shared;
 
 namespace Barnabas.Connect.Tests.Pipeline;
@@ -40,7 +39,7 @@ public sealed class AuthorizationTests
     public async Task Missing_permission_causes_an_authorization_error(string missing)
     {
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => OperateAsync(Documented.Where(acl => Describe(acl) != missing)));
-        var cause = Assert.IsAssignableFrom<BarnabasException>(failure is CaptureException ? failure.InnerException : failure);
+        var cause = Assert.IsAssignableFrom<BarnabasException>(failure is ConnectException ? failure.InnerException : failure);
         Assert.EndsWith("AuthorizationFailed", $"{cause.Error}");
     }
 

@@ -2,10 +2,10 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Pipeline;
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using static Barnabas.Connect.Tests.Pipeline.ScriptedDatabase;
@@ -62,8 +62,8 @@ public sealed class InstanceTests
     public async Task Fenced_writer_does_not_abort_the_transaction_of_its_successor(bool aborts)
     {
         await using var rig = await PipelineRig.StartAsync();
-        var clients = new KafkaClients(rig.Settings);
-        await new TopicCatalog(rig.Admin, clients).EnsureStateTopicAsync(default);
+        var clients = new KafkaClients(ConnectorKind.Capture, rig.Settings.Name, rig.Settings.Kafka);
+        await StateTopic.EnsureAsync(rig.Admin, clients, default);
         async Task<TransactionWriter> BeginAsync()
         {
             TopicPartition state = new(clients.StateTopic, 0);
@@ -136,7 +136,7 @@ public sealed class InstanceTests
         await using var rig = await PipelineRig.StartAsync();
         _database.Load("a", 1);
         var capture = await rig.RunCaughtUp(_database);
-        var running = await Assert.ThrowsAsync<CaptureException>(() => rig.Control.ResetAsync(_database, to, default));
+        var running = await Assert.ThrowsAsync<ConnectException>(() => rig.Control.ResetAsync(_database, to, default));
         Assert.Contains("is running (1 instance)", running.Message);
         await rig.StopAsync(capture);
 
@@ -179,7 +179,7 @@ public sealed class InstanceTests
         }
         else
         {
-            var failure = await Assert.ThrowsAsync<CaptureException>(() => rig.Control.DeleteAsync(_database, execute: true, default));
+            var failure = await Assert.ThrowsAsync<ConnectException>(() => rig.Control.DeleteAsync(_database, execute: true, default));
             Assert.Contains("an instance has started meanwhile", failure.Message);
         }
     }
@@ -190,7 +190,7 @@ public sealed class InstanceTests
         await using var rig = await PipelineRig.StartAsync();
         _database.Load("a", 1);
         var capture = await rig.RunCaughtUp(_database);
-        await Assert.ThrowsAsync<CaptureException>(() => rig.Control.DeleteAsync(_database, execute: true, default));
+        await Assert.ThrowsAsync<ConnectException>(() => rig.Control.DeleteAsync(_database, execute: true, default));
         await rig.StopAsync(capture);
         string[] objects = ["slot", "state topic _capture.shop", "group capture.shop"];
         Assert.Equal(objects, await rig.Control.DeleteAsync(_database, execute: false, default));

@@ -31,7 +31,7 @@ internal sealed class Instance
 
     public Instance(CaptureSettings settings, ISource source, PipelineLimits limits)
     {
-        var log = new CaptureLog(_ => { }, Warnings.Enqueue);
+        var log = new ConnectLog(_ => { }, Warnings.Enqueue);
         _pipeline = new CapturePipeline(settings, source, new ChangeEncoder(settings), log) { Limits = limits };
         Running = Task.Run(() => _pipeline.RunAsync(_stop.Token));
     }
@@ -60,7 +60,7 @@ internal sealed class Instance
         Until(status => status.Phase == CapturePhase.Streaming && status.Position == $"{database.End}");
 
     public async Task<string> UntilFailed() =>
-        (await Assert.ThrowsAsync<CaptureException>(() => Running.WaitAsync(Polling.Limit))).Message;
+        (await Assert.ThrowsAsync<ConnectException>(() => Running.WaitAsync(Polling.Limit))).Message;
 
     public async Task StopAsync()
     {

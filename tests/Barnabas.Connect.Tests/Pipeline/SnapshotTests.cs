@@ -154,7 +154,7 @@ public sealed class SnapshotTests
         _database.Commit(Insert("a", 2));
         await capture.UntilCaughtUp(_database);
         Assert.Equal("r1 t r1 t r1 c2", await rig.ReadTextAsync());
-        var unknown = await Assert.ThrowsAsync<CaptureException>(() => rig.Control.RequestSnapshotAsync(["a"], default));
+        var unknown = await Assert.ThrowsAsync<ConnectException>(() => rig.Control.RequestSnapshotAsync(["a"], default));
         Assert.EndsWith("has no table a. Did you mean db.a?", unknown.Message);
     }
 

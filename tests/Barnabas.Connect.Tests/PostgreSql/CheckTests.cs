@@ -88,7 +88,7 @@ public sealed class CheckTests
         foreach (var (wrong, remedy) in cases)
         {
             database.ChangeSource(_ => wrong);
-            var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.CheckAsync(default));
+            var failure = await Assert.ThrowsAsync<ConnectException>(() => database.Source.CheckAsync(default));
             Assert.Contains(remedy, failure.Message);
             Assert.DoesNotContain("-password", failure.ToString());
         }
@@ -139,7 +139,7 @@ public sealed class CheckTests
         {
             database.ChangeSource(source => source with { Hosts = [source.Hosts[0] with { Tls = tls }], CaFile = caFile });
             var failure = await Record.ExceptionAsync(() => database.Source.DescribeTablesAsync(default));
-            Assert.True(failure is null || (failure is CaptureException && failure.Message.Contains("source.tls")), failure?.ToString());
+            Assert.True(failure is null || (failure is ConnectException && failure.Message.Contains("source.tls")), failure?.ToString());
             return failure is null;
         }
 

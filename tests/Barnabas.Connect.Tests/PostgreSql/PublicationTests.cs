@@ -1,5 +1,4 @@
 using Barnabas.Connect.Capture.Config;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Tests.PostgreSql;
 
@@ -129,7 +128,7 @@ public sealed class PublicationTests
         await using var stream = await database.StartAsync();
         database.Query($"DROP PUBLICATION {database.Slot}");
 
-        var failure = await Assert.ThrowsAsync<CaptureException>(() => stream.Session.ListTablesAsync(default));
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => stream.Session.ListTablesAsync(default));
 
         Assert.Contains("reset FILE --to snapshot", failure.Message);
     }
@@ -166,7 +165,7 @@ public sealed class PublicationTests
             $"SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots WHERE slot_name = '{database.Slot}'"));
         database.Query($"CREATE PUBLICATION {database.Slot}");
         Assert.Empty(await database.Source.DeleteAsync(execute: true, default));
-        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(null, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(null, default));
         Assert.Equal(["1|0"], database.Query("SELECT count(*), (SELECT count(*) FROM pg_publication_rel) FROM pg_publication"));
     }
 }

@@ -83,7 +83,7 @@ public sealed class SlotTests
         database.Query(string.Format(sql, database.Slot));
 
         await AssertRejectedAsync(database, checkpoint, problem);
-        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(checkpoint.Position, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(checkpoint.Position, default));
         await using var stream = await database.StartAsync();
         Assert.Equal(["Insert t (2, null)"], stream.Run("INSERT INTO t VALUES (2)"));
     }
@@ -97,8 +97,8 @@ public sealed class SlotTests
         var position = database.Source.ParsePosition(database.Query("SELECT pg_current_wal_flush_lsn()")[0]);
         database.Query("INSERT INTO t VALUES (2)");
 
-        Assert.Throws<CaptureException>(() => database.Source.ParsePosition("0-1-29"));
-        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(LsnPosition.Parse("FF/0"), default));
+        Assert.Throws<ConnectException>(() => database.Source.ParsePosition("0-1-29"));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(LsnPosition.Parse("FF/0"), default));
         await using var stream = await TestStream.StartAsync(database, await database.Source.InitializeAsync(position, default));
         Assert.Equal(["Insert t (2, null)"], stream.Run());
     }
@@ -127,7 +127,7 @@ public sealed class SlotTests
         database.Settings = database.Settings with { Name = owner.Name };
 
         Assert.Contains(await database.Source.CheckAsync(default), finding => finding.Problem.Contains("belongs to another database"));
-        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(null, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(null, default));
         await AssertRejectedAsync(database, checkpoint, "belongs to system and database");
         Assert.Empty(await database.Source.DeleteAsync(execute: true, default));
         Assert.Equal(owner.Name, ReadSlot(owner, "database"));
@@ -185,7 +185,7 @@ public sealed class SlotTests
 
     private static async Task AssertRejectedAsync(TestDatabase database, SourceCheckpoint checkpoint, string problem)
     {
-        var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(checkpoint, default));
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => database.Source.ConnectAsync(checkpoint, default));
         Assert.All([problem, $"{checkpoint.Position}", "reset FILE --to snapshot"], text => Assert.Contains(text, failure.Message));
     }
 

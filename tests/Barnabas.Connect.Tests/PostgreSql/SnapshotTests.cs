@@ -142,7 +142,7 @@ public sealed class SnapshotTests
         await using var stream = await database.StartAsync();
         database.Query("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
 
-        var failure = await Assert.ThrowsAsync<CaptureException>(() => stream.SnapshotAsync("t"));
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => stream.SnapshotAsync("t"));
 
         Assert.Contains("row-level security", failure.Message);
     }

@@ -188,6 +188,6 @@ public sealed class StreamTests
         Assert.All(objects, item => Assert.Matches("^[a-z0-9_]{1,63}$", item.Slot));
         Assert.Distinct(objects.Select(item => item.Slot));
         Assert.Distinct(objects.Select(item => item.Application[..Math.Min(item.Application.Length, 63)]));
-        Assert.Throws<Capture.Sources.CaptureException>(() => new ObjectNames(settings with { Source = source with { Slot = "a b" } }));
+        Assert.Throws<ConnectException>(() => new ObjectNames(settings with { Source = source with { Slot = "a b" } }));
     }
 }

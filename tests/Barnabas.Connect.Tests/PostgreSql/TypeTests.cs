@@ -1,7 +1,6 @@
 using System.Text;
 using Barnabas.Connect.Capture.PostgreSql.Values;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Tests.PostgreSql;
 
@@ -124,10 +123,10 @@ public sealed class TypeTests
         using var database = new TestDatabase("CREATE TABLE t (id text PRIMARY KEY)", "ENCODING SQL_ASCII TEMPLATE template0");
         await using var stream = await database.StartAsync();
 
-        var failure = Assert.Throws<CaptureException>(() => stream.Run(@"INSERT INTO t VALUES (E'\xff')"));
+        var failure = Assert.Throws<ConnectException>(() => stream.Run(@"INSERT INTO t VALUES (E'\xff')"));
 
         Assert.Contains("cannot be converted to UTF-8", failure.Message);
-        await Assert.ThrowsAsync<CaptureException>(() => stream.SnapshotAsync("t"));
+        await Assert.ThrowsAsync<ConnectException>(() => stream.SnapshotAsync("t"));
     }
 
     [Theory]
@@ -164,7 +163,7 @@ public sealed class TypeTests
 
             row.Reset(layout.Table.Columns.Length);
             var failure = Record.Exception(() => layout.Parse(text, row, random.Next(layout.Table.Columns.Length), 0x10));
-            Assert.True(failure is null or CaptureException, failure?.ToString());
+            Assert.True(failure is null or ConnectException, failure?.ToString());
             Assert.Contains("public.t has a value at position 0/10", failure?.Message ?? "public.t has a value at position 0/10");
         }
     }

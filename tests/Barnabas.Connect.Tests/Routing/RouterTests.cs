@@ -2,7 +2,6 @@ using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Tests.Formats;
 using Barnabas.Shared;
 using static Barnabas.Connect.Tests.Formats.EncoderRig;
@@ -110,7 +109,7 @@ public sealed class RouterTests
         var table = new Table(Orders.Name, [Id, Status, Status with { Name = "pin", IsExcluded = true }], [0]);
         var rig = new EncoderRig(Canal with { Canal = new() { PartitionHash = $"shop.orders:{column}" } });
         var change = Create(ChangeKind.Delete, table, [1, ValueKind.Absent, "x"]);
-        Assert.Contains(message, Assert.Throws<CaptureException>(() => rig.Encode(change)).Message, StringComparison.Ordinal);
+        Assert.Contains(message, Assert.Throws<ConnectException>(() => rig.Encode(change)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -124,8 +123,8 @@ public sealed class RouterTests
             new() { PartitionHash = "shop.orders:" }, new() { PartitionHash = "shop.orders:a,b" }, new() { PartitionHash = ":id" },
         ];
         Assert.All(invalid, routing =>
-            Assert.StartsWith("canal.mq.", Assert.Throws<CaptureException>(() => CreateRouter(routing)).Message, StringComparison.Ordinal));
-        Assert.Throws<CaptureException>(() => CreateRouter(new() { Topic = new string('x', 250) }).GetTopic(Orders.Name));
+            Assert.StartsWith("canal.mq.", Assert.Throws<ConnectException>(() => CreateRouter(routing)).Message, StringComparison.Ordinal));
+        Assert.Throws<ConnectException>(() => CreateRouter(new() { Topic = new string('x', 250) }).GetTopic(Orders.Name));
     }
 
     // A backtracking engine needs 2^64 steps.

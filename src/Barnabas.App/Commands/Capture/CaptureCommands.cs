@@ -5,15 +5,15 @@ using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Base.Text;
 using Barnabas.Client;
+using Barnabas.Connect;
 using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.App.Commands.Capture;
 
 /// <summary><c>barnabas capture</c>, and those of its commands that need only Kafka. Stateless.</summary>
 internal static class CaptureCommands
 {
-    private const string StateTopicPrefix = "_capture.";
-
     public static Command CreateCommand() => new("capture", "Capture the row changes of MySQL, MariaDB or PostgreSQL into topics")
     {
         CaptureCheckCommand.CreateCommand(), CaptureRunCommand.CreateCommand(), CreateStatusCommand(), CreateSnapshotCommand(),
@@ -81,9 +81,7 @@ internal static class CaptureCommands
 
     /// <summary>Returns the names of the captures.</summary>
     public static async Task<IEnumerable<string>> ListAsync(Admin admin, CancellationToken cancellationToken) =>
-        (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false))
-        .Where(topic => topic.Name.StartsWith(StateTopicPrefix, StringComparison.Ordinal))
-        .Select(topic => topic.Name[StateTopicPrefix.Length..]).Order(StringComparer.Ordinal);
+        StateTopic.GetNames(ConnectorKind.Capture, await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false));
 
     private static async Task<string> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
     {
@@ -92,6 +90,6 @@ internal static class CaptureCommands
             + (File.Exists(name) ? "specify the value of the name key instead of the file"
             : NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
             : names.Count > 0 ? "'barnabas capture status' lists the captures"
-            : $"the cluster has none, or this principal may not describe the topic {StateTopicPrefix}{name}"));
+            : $"the cluster has none, or this principal may not describe the topic {ConnectorKind.Capture.StateTopicPrefix}{name}"));
     }
 }

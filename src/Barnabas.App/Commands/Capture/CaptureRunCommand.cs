@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Barnabas.Broker.Platform;
+using Barnabas.Connect;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Formats;
 using Barnabas.Connect.Capture.Operations;
@@ -23,7 +24,7 @@ internal static class CaptureRunCommand
     {
         using var display = new CaptureDisplay(settings.Name);
         var pipeline = new CapturePipeline(
-            settings, SourceFactory.Create(settings), new ChangeEncoder(settings), new CaptureLog(display.Inform, display.Warn));
+            settings, SourceFactory.Create(settings), new ChangeEncoder(settings), new ConnectLog(display.Inform, display.Warn));
         var http = CaptureEndpoints.Open(settings, () => pipeline.Status, display.Warn);
         try
         {

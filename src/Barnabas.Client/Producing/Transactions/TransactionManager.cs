@@ -51,6 +51,9 @@ internal sealed class TransactionManager
     /// <summary>The error of the last transaction's abort if this producer's epoch was stale, or null. Read it after the abort.</summary>
     public CallFailure? Fencing { get; private set; }
 
+    /// <summary>The topic of the batch that made the transaction fail, or null. Read it after the failure.</summary>
+    public string? FailedTopic { get; private set; }
+
     /// <summary>Throws unless records and offsets may be sent. Safe on any thread.</summary>
     /// <exception cref="InvalidOperationException">No transaction is open.</exception>
     /// <exception cref="BarnabasException">The transaction has failed.</exception>
@@ -71,10 +74,11 @@ internal sealed class TransactionManager
     public bool CanSendTo(PartitionQueue queue) => IsImplicit || _added.Contains(queue);
 
     /// <summary>Marks the transaction as failed, because one of its records or offsets failed.</summary>
-    public void Fail(CallFailure failure)
+    public void Fail(CallFailure failure, string? topic = null)
     {
         if (_state is ProducerTransactionState.Open or ProducerTransactionState.Committing)
         {
+            FailedTopic = _failure is null ? topic : FailedTopic;
             _failure ??= failure;
             _state = _state == ProducerTransactionState.Open ? ProducerTransactionState.Failed : _state;
         }
@@ -268,7 +272,7 @@ internal sealed class TransactionManager
     private void Open(TransactionInput? input)
     {
         IsImplicit = _sender.Core.Coordinators.GetApiVersions(Coordinator) is { } versions ? versions.TransactionVersion >= 2 : IsImplicit;
-        (_failure, Fencing, HasBegun, _mayBeCommitted) = (null, null, false, false);
+        (_failure, FailedTopic, Fencing, HasBegun, _mayBeCommitted) = (null, null, null, false, false);
         _added.Clear();
         _current = new Transaction(this, input);
         _state = ProducerTransactionState.Open;

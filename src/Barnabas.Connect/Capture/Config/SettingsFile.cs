@@ -1,15 +1,14 @@
 using System.Globalization;
-using System.Net;
 using Barnabas.Base.Text;
 using Barnabas.Client.Options;
-using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Config;
 
 namespace Barnabas.Connect.Capture.Config;
 
 /// <summary>Loads the properties file of a capture. Stateless.</summary>
 internal static class SettingsFile
 {
-    private const int MaxNameLength = 100;
+    private static readonly string KafkaPrefix = ConnectorKind.Capture.KeyPrefix;
 
     /// <summary>Every key, except the aliases and <c>kafka.*</c>.</summary>
     public static IReadOnlyList<string> Keys { get; } =
@@ -23,23 +22,15 @@ internal static class SettingsFile
     /// <summary>Loads and validates a file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="environment">Returns an environment variable, or null. The default is the environment of the process.</param>
-    /// <exception cref="CaptureException">The file is unreadable or invalid. The message names the line, and never a password.</exception>
+    /// <exception cref="ConnectException">The file is unreadable or invalid. The message names the line, and never a password.</exception>
     public static CaptureSettings Load(string path, Func<string, string?>? environment = null)
     {
         List<string> warnings = [];
         var entries = ReadEntries(path, warnings);
         var values = new SettingValues(path, entries, environment ?? Environment.GetEnvironmentVariable);
-        var name = values.Require("name", "shop");
-        if (name.Length > MaxNameLength || !char.IsAsciiLetterOrDigit(name[0])
-            || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-'))
-        {
-            throw values.Invalid(
-                "name", $"write at most {MaxNameLength} ASCII letters, digits, '.', '_' and '-', starting with a letter or a digit");
-        }
-
         return new CaptureSettings
         {
-            Name = name,
+            Name = values.RequireName("shop"),
             Source = ReadSource(values),
             Tables = ReadFilter(values),
             Format = values.Choose("format", ("debezium", CaptureFormat.Debezium), ("canal", CaptureFormat.Canal))
@@ -51,27 +42,16 @@ internal static class SettingsFile
             TimeZone = values.Find("time.zone") is { } zone ? values.Convert("time.zone", () => ParseZone(zone)) : TimeZoneInfo.Utc,
             OversizeKeyOnly = values.Choose("oversize", ("stop", false), ("key-only", true)) ?? false,
             Canal = ReadRouting(values),
-            Kafka = KafkaSettings.Read(values, entries.Keys),
-            HttpListen = values.Find("http.listen") is { } listen ? values.Convert("http.listen", () => ParseEndPoint(listen)) : null,
+            Kafka = KafkaSettings.Read(ConnectorKind.Capture, KafkaPrefix, values),
+            HttpListen = values.FindEndPoint("http.listen"),
             Warnings = warnings,
         };
     }
 
     private static Dictionary<string, PropertyEntry> ReadEntries(string path, List<string> warnings)
     {
-        List<PropertyEntry> lines;
-        try
-        {
-            lines = PropertiesFile.Read(path);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            throw new CaptureException(
-                failure is FileNotFoundException or DirectoryNotFoundException ? $"{path} does not exist" : failure.Message, failure);
-        }
-
         Dictionary<string, PropertyEntry> entries = [];
-        foreach (var entry in lines)
+        foreach (var entry in SettingValues.ReadFile(path))
         {
             var key = entry.Key switch
             {
@@ -80,16 +60,16 @@ internal static class SettingsFile
                 var other => other,
             };
             var place = $"{path}, line {entry.Line}";
-            if (Keys.Contains(key) || key.StartsWith(KafkaSettings.Prefix, StringComparison.Ordinal))
+            if (Keys.Contains(key) || key.StartsWith(KafkaPrefix, StringComparison.Ordinal))
             {
                 if (!entries.TryAdd(key, entry))
                 {
-                    throw new CaptureException($"{place}: {entry.Key} is another name for {entries[key].Key}; remove one of them");
+                    throw new ConnectException($"{place}: {entry.Key} is another name for {entries[key].Key}; remove one of them");
                 }
             }
             else if (DescribeUnknown(entry) is { } problem)
             {
-                throw new CaptureException($"{place}: {problem}");
+                throw new ConnectException($"{place}: {problem}");
             }
             else
             {
@@ -123,7 +103,7 @@ internal static class SettingsFile
 
         // A line without a value may be the rest of a password that an editor has wrapped.
         return entry.Value.Length == 0 ? "the line is not a known setting; write KEY=VALUE"
-            : new Client.ProducerOptions().IsKnownKey(key) ? $"the setting {key} is unknown; did you mean {KafkaSettings.Prefix}{key}?"
+            : new Client.ProducerOptions().IsKnownKey(key) ? $"the setting {key} is unknown; did you mean {KafkaPrefix}{key}?"
             : $"the setting {key} is unknown; remove it";
     }
 
@@ -214,15 +194,5 @@ internal static class SettingsFile
 
         return TimeZoneInfo.TryFindSystemTimeZoneById(text, out var zone) ? zone : throw new FormatException(
             $"'{text}' is unknown; write UTC, an offset such as +08:00, or a name such as Asia/Shanghai, which needs the tzdata package");
-    }
-
-    private static IPEndPoint ParseEndPoint(string text)
-    {
-        var address = text.All(char.IsAsciiDigit) ? $"127.0.0.1:{text}"
-            : text.StartsWith(':') ? $"0.0.0.0{text}"
-            : text.Replace("localhost:", "127.0.0.1:", StringComparison.OrdinalIgnoreCase);
-        return IPEndPoint.TryParse(address, out var endPoint) && address.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)
-            ? endPoint
-            : throw new FormatException($"'{text}' is not an IP address and a port, such as 127.0.0.1:9404");
     }
 }

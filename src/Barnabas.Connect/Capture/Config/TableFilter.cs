@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Config;
 
 namespace Barnabas.Connect.Capture.Config;
 

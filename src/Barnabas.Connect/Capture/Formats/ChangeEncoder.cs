@@ -11,7 +11,7 @@ using Barnabas.Connect.Capture.Rows;
 namespace Barnabas.Connect.Capture.Formats;
 
 /// <summary>Decides which records a change becomes, and passes each to the format. Owned by one pipeline.</summary>
-/// <param name="settings">The settings. The constructor throws a <see cref="Sources.CaptureException"/> for invalid routing.</param>
+/// <param name="settings">The settings. The constructor throws a <see cref="ConnectException"/> for invalid routing.</param>
 internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
 {
     private const int MaxRetainedBytes = 2 << 20;

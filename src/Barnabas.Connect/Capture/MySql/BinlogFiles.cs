@@ -26,7 +26,7 @@ internal sealed class BinlogFiles(MySqlSession session)
     /// <param name="checkpoint">The checkpoint from which the stream resumes.</param>
     /// <param name="first">The file at which the server starts the stream.</param>
     /// <param name="host">The server, for messages.</param>
-    /// <exception cref="CaptureException">A skipped file has a transaction without a GTID.</exception>
+    /// <exception cref="ConnectException">A skipped file has a transaction without a GTID.</exception>
     public string? Verify(SourceCheckpoint checkpoint, string first, SourceHost host)
     {
         // The file names of another server mean nothing here.
@@ -42,7 +42,7 @@ internal sealed class BinlogFiles(MySqlSession session)
         {
             if (session.Query($"SHOW BINLOG EVENTS IN {SqlText.QuoteString(file)} LIMIT 3").Exists(row => row[2] == "Anonymous_Gtid"))
             {
-                throw new CaptureException(
+                throw new ConnectException(
                     $"{host} logged transactions without GTIDs in {file}, after position '{checkpoint.Position}', because gtid_mode "
                     + $"was not ON; {ServerHistory.ResetRemedy}");
             }

@@ -43,7 +43,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
                 findings.AddRange(found.Select(finding => hosts.Count == 1 ? finding
                     : finding with { IsError = finding.IsError && !isFallback, Problem = $"{host}: {finding.Problem}" }));
             }
-            catch (Exception failure) when (failure is SourceUnavailableException or CaptureException)
+            catch (Exception failure) when (failure is SourceUnavailableException or ConnectException)
             {
                 failures.Add(failure);
                 findings.Add(new Finding(false, $"a failover to {host} would fail: {failure.Message}"));
@@ -66,7 +66,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         catch (FormatException error)
         {
             var example = _isMariaDb ? "0-1-29" : "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-29";
-            throw new CaptureException($"'{text}' is not a position of {Identity}; use a GTID set such as {example}", error);
+            throw new ConnectException($"'{text}' is not a position of {Identity}; use a GTID set such as {example}", error);
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
     public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
         checkpoint.Identity == Identity
         ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, cancellationToken))
-        : throw new CaptureException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
+        : throw new ConnectException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
 
     public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<string>>([]);
@@ -114,7 +114,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         var message = string.Join("; ", failures.Select(failure => failure.Message));
         return failures is [var only] ? only
             : failures.Exists(failure => failure is SourceUnavailableException) ? new SourceUnavailableException(message, failures[0])
-            : new CaptureException(message, failures[0]);
+            : new ConnectException(message, failures[0]);
     }
 
     private MySqlSourceSession Connect(ServerConnector connector, SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
@@ -143,7 +143,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
             {
                 return await connector.RunAsync(() => work(connector));
             }
-            catch (Exception failure) when (failure is SourceUnavailableException or CaptureException)
+            catch (Exception failure) when (failure is SourceUnavailableException or ConnectException)
             {
                 failures.Add(failure);
             }

@@ -118,7 +118,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         }
         catch (BinlogException error)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"cannot read {_stream.File} of {Server} after position '{Position}': {error.Message}; correct the cause, and if the "
                 + $"capture stops here again, {ServerHistory.ResetRemedy}", error);
         }
@@ -138,7 +138,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
                 ? new SourceUnavailableException(
                     $"another reader of {Server} uses the server ID {_replicaId}; if this repeats, set a unique source.server.id", error)
                 : Says("purged") || Says("too old") ? ServerHistory.CreatePurgedError(_connector.Host, Position.ToSet(), error)
-                : new CaptureException(
+                : new ConnectException(
                     $"{Server} cannot send its binlog after position '{Position}': {error.Message}; use another host, or "
                     + ServerHistory.ResetRemedy, error);
         }

@@ -27,7 +27,7 @@ internal sealed class ServerConnector(SourceSettings settings, SourceHost host)
             if (session.IsMariaDb != (settings.Kind == SourceKind.MariaDb))
             {
                 var (product, scheme) = session.IsMariaDb ? ("MariaDB", "mariadb") : ("MySQL", "mysql");
-                throw new CaptureException($"{Host} runs {product}; start the value of source with {scheme}://");
+                throw new ConnectException($"{Host} runs {product}; start the value of source with {scheme}://");
             }
 
             var limits = session.IsMariaDb
@@ -56,9 +56,9 @@ internal sealed class ServerConnector(SourceSettings settings, SourceHost host)
         IOException => new SourceUnavailableException(error.Message, error),
         MySqlServerException { IsTransient: true } => new SourceUnavailableException($"{Host}: {error.Message}", error),
         MySqlServerException { Code: ErrorCodes.AccessDenied } =>
-            new CaptureException($"{Host}: {error.Message}; check the user in source and source.password", error),
-        MySqlServerException => new CaptureException($"{Host}: {error.Message}; run 'barnabas capture check' for the remedy", error),
-        _ => new CaptureException(error.Message, error),
+            new ConnectException($"{Host}: {error.Message}; check the user in source and source.password", error),
+        MySqlServerException => new ConnectException($"{Host}: {error.Message}; run 'barnabas capture check' for the remedy", error),
+        _ => new ConnectException(error.Message, error),
     };
 
     /// <summary>Runs blocking calls of sessions on a dedicated thread, and converts their failures.</summary>

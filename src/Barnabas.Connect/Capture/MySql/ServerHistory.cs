@@ -1,7 +1,6 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql.Binlog;
 using Barnabas.Connect.Capture.MySql.Wire;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.MySql;
 
@@ -20,12 +19,12 @@ internal static class ServerHistory
         !session.IsMariaDb && !position.Contains(GtidSet.Parse(session.QueryValue("SELECT @@global.gtid_purged")!, isMariaDb: false));
 
     /// <summary>Rejects a server that cannot continue from the position. The servers themselves accept some such requests.</summary>
-    /// <exception cref="CaptureException">The server lacks earlier transactions, or has purged later ones.</exception>
+    /// <exception cref="ConnectException">The server lacks earlier transactions, or has purged later ones.</exception>
     public static void Validate(MySqlSession session, SourceHost host, GtidSet position)
     {
         if (!(session.IsMariaDb ? HasLogged(session, position) : ReadEnd(session).Contains(position)))
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"{host} lacks transactions that the capture has already read: the capture is at '{position}', and the server is at "
                 + $"'{ReadEnd(session)}'; let the server catch up or use another host, or {ResetRemedy}");
         }
@@ -36,7 +35,7 @@ internal static class ServerHistory
         }
     }
 
-    public static CaptureException CreatePurgedError(SourceHost host, GtidSet position, Exception? cause = null) =>
+    public static ConnectException CreatePurgedError(SourceHost host, GtidSet position, Exception? cause = null) =>
         new($"{host} has purged the binlog after position '{position}', so changes of the captured tables are lost; {ResetRemedy}", cause);
 
     // A promoted replica reuses the sequence numbers of transactions that it never received. The binlog state, which has the last GTID

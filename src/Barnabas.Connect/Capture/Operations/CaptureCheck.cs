@@ -30,7 +30,7 @@ internal sealed class CaptureCheck(CaptureSettings settings)
             Routes.AddRange(routes.OrderBy(route => route.Table.ToString(), StringComparer.Ordinal));
             Findings.AddRange(findings);
         }
-        catch (Exception failure) when (failure is CaptureException or SourceUnavailableException)
+        catch (Exception failure) when (failure is ConnectException or SourceUnavailableException)
         {
             AddError(failure.Message);
         }
@@ -58,7 +58,7 @@ internal sealed class CaptureCheck(CaptureSettings settings)
                 }
             }
         }
-        catch (Exception failure) when (failure is BarnabasException or CaptureException)
+        catch (Exception failure) when (failure is BarnabasException or ConnectException)
         {
             AddError($"cannot read from Kafka: {failure.Message}");
         }

@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.Operations;
 internal static class SourceFactory
 {
     /// <summary>Creates the source without connecting to it.</summary>
-    /// <exception cref="CaptureException">A setting does not fit this kind of database.</exception>
+    /// <exception cref="ConnectException">A setting does not fit this kind of database.</exception>
     public static ISource Create(CaptureSettings settings) =>
         settings.Source.Kind == SourceKind.PostgreSql ? new PostgreSqlSource(settings) : new MySqlSource(settings);
 }

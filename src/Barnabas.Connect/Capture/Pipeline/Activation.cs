@@ -1,8 +1,8 @@
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Config;
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
@@ -23,7 +23,7 @@ internal sealed class Activation
 
     public required PipelineLimits Limits { get; init; }
 
-    public required CaptureLog Log { get; init; }
+    public required ConnectLog Log { get; init; }
 
     public required StatusBoard Status { get; init; }
 
@@ -38,7 +38,7 @@ internal sealed class Activation
     /// <summary>Runs until it is cancelled, Kafka fails or the capture needs an operator, and throws the reason.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var retry = new RetryDelay(Limits, Status, Log);
+        var retry = new RetryDelay(ConnectorKind.Capture, Limits, error => Status.SetError(CapturePhase.Retrying, error), Log);
         while (true)
         {
             try
@@ -49,7 +49,7 @@ internal sealed class Activation
             catch (SourceUnavailableException failure) when (!Writer.IsBroken)
             {
                 retry.Report(failure.Message);
-                await StoreStatusAsync();
+                await Writer.StoreStatusAsync(StateRecords.Write(Status.Current));
                 await retry.WaitAsync(cancellationToken);
             }
             catch (SourceUnavailableException failure)
@@ -59,18 +59,10 @@ internal sealed class Activation
         }
     }
 
-    /// <summary>Discards uncommitted records, and commits only the status.</summary>
-    public async Task StoreStatusAsync()
-    {
-        await Writer.AbortAsync();
-        Writer.SetState(StateRecords.StatusKey, StateRecords.Write(Status.Current));
-        await Writer.CommitAsync();
-    }
-
     /// <summary>Returns only if the session must be repeated to commit the transactions before a failure.</summary>
     private async Task RunSessionAsync(CancellationToken cancellationToken)
     {
-        var state = await State.ReadAllAsync(Admin, cancellationToken);
+        var state = new StoredState(await State.ReadAllAsync(Admin, cancellationToken));
         var stored = state.ReadCheckpoint();
         var progress = new SnapshotLedger(state.ReadTables(), Settings.TakesSnapshots).GetProgress();
         Status.Update(status => status with { Position = stored?.Position, Sequence = stored?.Sequence ?? 0, Snapshot = progress });
@@ -96,14 +88,14 @@ internal sealed class Activation
         {
             await session.RunAsync();
         }
-        catch (CaptureException) when (_commitAt is null && !Writer.IsBroken && session.UncommittedPosition is not null)
+        catch (ConnectException) when (_commitAt is null && !Writer.IsBroken && session.UncommittedPosition is not null)
         {
             // Complete transactions share the Kafka transaction with the one that failed. A second pass commits them before it fails.
             _commitAt = session.UncommittedPosition;
         }
-        catch (CaptureException failure)
+        catch (ConnectException failure)
         {
-            throw new CaptureException($"{failure.Message.TrimEnd('.')}. {session.DescribePosition()}", failure);
+            throw new ConnectException($"{failure.Message.TrimEnd('.')}. {session.DescribePosition()}", failure);
         }
     }
 
@@ -122,7 +114,7 @@ internal sealed class Activation
 
         if (findings.Any(finding => finding.IsError))
         {
-            throw new CaptureException(string.Join(Environment.NewLine, findings.Where(finding => finding.IsError)));
+            throw new ConnectException(string.Join(Environment.NewLine, findings.Where(finding => finding.IsError)));
         }
 
         _isChecked = true;

@@ -2,9 +2,9 @@ using Barnabas.Base;
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Config;
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
@@ -15,7 +15,7 @@ namespace Barnabas.Connect.Capture.Pipeline;
 internal sealed record CaptureReport(CaptureStatus Status, int Instances, IReadOnlyList<string> Tables);
 
 /// <summary>
-/// Inspects and changes a capture through its state topic. Calls fail with <see cref="CaptureException"/>,
+/// Inspects and changes a capture through its state topic. Calls fail with <see cref="ConnectException"/>,
 /// <see cref="SourceUnavailableException"/> or <see cref="BarnabasException"/>. Thread-safe.
 /// </summary>
 internal sealed class CaptureControl : IAsyncDisposable
@@ -25,12 +25,12 @@ internal sealed class CaptureControl : IAsyncDisposable
     private readonly TopicCatalog _topics;
 
     public CaptureControl(string name, Action<ClientOptions> configure)
-        : this(new KafkaClients(name, configure))
+        : this(new KafkaClients(ConnectorKind.Capture, name, configure))
     {
     }
 
     public CaptureControl(CaptureSettings settings)
-        : this(new KafkaClients(settings))
+        : this(new KafkaClients(ConnectorKind.Capture, settings.Name, settings.Kafka))
     {
     }
 
@@ -49,7 +49,7 @@ internal sealed class CaptureControl : IAsyncDisposable
     public async Task<CaptureReport?> DescribeAsync(CancellationToken cancellationToken) =>
         await ReadStableAsync(cancellationToken) is { } state
         ? new CaptureReport(
-            state.ReadStatus() ?? new CaptureStatus(), await CountInstancesAsync(cancellationToken),
+            state.ReadStatus() ?? new CaptureStatus(), await Election.CountInstancesAsync(_admin, _clients, cancellationToken),
             [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)])
         : null;
 
@@ -57,15 +57,11 @@ internal sealed class CaptureControl : IAsyncDisposable
     public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancellationToken)
     {
         var state = await ReadStableAsync(cancellationToken)
-            ?? throw new CaptureException($"The capture {_clients.Name} does not exist: there is no topic {_clients.StateTopic}.");
+            ?? throw new ConnectException($"The capture {_clients.Name} does not exist: there is no topic {_clients.StateTopic}.");
         var known = GetCapturedTables(state);
         var requested = tables.SelectMany(name => Find(known, name)).Distinct().ToList();
-        await using var producer = _clients.CreateRequestProducer();
-        foreach (var table in requested)
-        {
-            var request = StateRecords.Write(StoredTable.Repeat(table.Name));
-            await producer.SendAsync(_clients.StateTopic, $"{StateRecords.RequestPrefix}{Guid.NewGuid():N}", request, cancellationToken);
-        }
+        await StateTopic.RequestAsync(
+            _clients, requested.Select(table => StateRecords.Write(StoredTable.Repeat(table.Name))), cancellationToken);
     }
 
     /// <summary>Moves a stopped capture to <c>snapshot</c>, <c>now</c> or a position, and returns the new position.</summary>
@@ -74,12 +70,12 @@ internal sealed class CaptureControl : IAsyncDisposable
         var repeats = to == "snapshot";
         var position = repeats || to == "now" ? null : source.ParsePosition(to);
         await ThrowIfRunningAsync(cancellationToken);
-        await _topics.EnsureStateTopicAsync(cancellationToken);
+        await StateTopic.EnsureAsync(_admin, _clients, cancellationToken);
         await using var election = new Election(_clients);
         await ExcludeInstancesAsync(election, cancellationToken);
         await using var writer = await TransactionWriter.StartAsync(_clients, cancellationToken);
         await using var reader = new StateReader(_clients);
-        var state = await reader.ReadAllAsync(_admin, cancellationToken);
+        var state = new StoredState(await reader.ReadAllAsync(_admin, cancellationToken));
         var previous = state.ReadCheckpoint();
         var tables = new SnapshotLedger(state.ReadTables(), takesSnapshots: true);
         var start = await source.InitializeAsync(position, cancellationToken);
@@ -101,12 +97,12 @@ internal sealed class CaptureControl : IAsyncDisposable
         };
         var status = new CaptureStatus
         {
-            Phase = CapturePhase.Stopped, UpdatedMs = StatusBoard.NowMs, Position = stored.Position, Sequence = stored.Sequence,
+            Phase = CapturePhase.Stopped, UpdatedMs = WallClock.NowMs, Position = stored.Position, Sequence = stored.Sequence,
             Snapshot = tables.GetProgress(),
         };
         tables.WriteChanges(writer);
         StateRecords.WriteStart(writer, stored, start.State);
-        writer.SetState(StateRecords.StatusKey, StateRecords.Write(status));
+        writer.SetState(StateTopic.StatusKey, StateRecords.Write(status));
         await writer.CommitAsync();
 
         // The commit returns before its marker is written. A status request that follows must see the new position.
@@ -149,7 +145,7 @@ internal sealed class CaptureControl : IAsyncDisposable
         }
         catch (BarnabasException joined) when (joined.Error == ErrorCode.NonEmptyGroup)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"The state of {_clients.Name} is deleted, but an instance has started meanwhile. Stop that instance.", joined);
         }
 
@@ -170,48 +166,24 @@ internal sealed class CaptureControl : IAsyncDisposable
 
         var nearest = NearestName.Find(name, known.Select(table => table.Name.ToString()))
             ?? known.Find(table => table.Table == name)?.Name.ToString();
-        throw new CaptureException($"The capture {_clients.Name} has no table {name}. "
+        throw new ConnectException($"The capture {_clients.Name} has no table {name}. "
             + (nearest is null ? "Name a captured table as DATABASE.TABLE or SCHEMA.TABLE." : $"Did you mean {nearest}?"));
     }
 
-    private async Task<StoredState?> ReadStableAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            await _admin.Topics.DescribeAsync(_clients.StateTopic, cancellationToken);
-        }
-        catch (BarnabasException missing) when (missing.Error == ErrorCode.UnknownTopicOrPartition)
-        {
-            return null;
-        }
-
-        await using var reader = new StateReader(_clients);
-        return await reader.ReadStableAsync(cancellationToken);
-    }
-
-    private async Task<int> CountInstancesAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            return (await _admin.Groups.DescribeAsync(_clients.GroupId, cancellationToken)).Members.Count;
-        }
-        catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
-        {
-            return 0;
-        }
-    }
+    private async Task<StoredState?> ReadStableAsync(CancellationToken cancellationToken) =>
+        await StateTopic.ReadStableAsync(_admin, _clients, cancellationToken) is { } entries ? new StoredState(entries) : null;
 
     /// <summary>Takes the place of the active instance, so that an instance that starts during a change stands by.</summary>
     private Task ExcludeInstancesAsync(Election election, CancellationToken cancellationToken) => election.WaitAsync(
-        () => throw new CaptureException(
+        () => throw new ConnectException(
             $"The capture {_clients.Name} is running: an instance has just started. Stop every instance first."),
         cancellationToken);
 
     private async Task ThrowIfRunningAsync(CancellationToken cancellationToken)
     {
-        if (await CountInstancesAsync(cancellationToken) is > 0 and var instances)
+        if (await Election.CountInstancesAsync(_admin, _clients, cancellationToken) is > 0 and var instances)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"The capture {_clients.Name} is running ({Plural.Format(instances, "instance")}). Stop every instance "
                 + "first. An instance that was killed counts as running for 10 seconds.");
         }

@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 

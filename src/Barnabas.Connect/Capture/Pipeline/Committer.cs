@@ -1,5 +1,6 @@
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
@@ -58,10 +59,10 @@ internal sealed class Committer(
         var text = Position.ToString();
         var added = publisher.TakeTotals();
         var progress = tables.GetProgress();
-        var lagMs = ChangeTimestampUs == 0 ? 0 : Math.Max(0, StatusBoard.NowMs - (ChangeTimestampUs / 1000));
+        var lagMs = ChangeTimestampUs == 0 ? 0 : Math.Max(0, WallClock.NowMs - (ChangeTimestampUs / 1000));
         CaptureStatus Advance(CaptureStatus status) => status with
         {
-            Phase = progress.TablesPending > 0 ? CapturePhase.Snapshot : CapturePhase.Streaming, UpdatedMs = StatusBoard.NowMs,
+            Phase = progress.TablesPending > 0 ? CapturePhase.Snapshot : CapturePhase.Streaming, UpdatedMs = WallClock.NowMs,
             Server = source.Server, Position = text, Sequence = publisher.Sequence, LagMs = lagMs, Snapshot = progress,
             Totals = status.Totals.Add(added), Commits = status.Commits + 1,
         };
@@ -71,7 +72,7 @@ internal sealed class Committer(
         writer.SetState(
             StateRecords.CheckpointKey,
             StateRecords.Write(new StoredCheckpoint(stored.Identity, text, publisher.Sequence) { Split = split.GetCounts() }));
-        writer.SetState(StateRecords.StatusKey, StateRecords.Write(Advance(activation.Status.Current)));
+        writer.SetState(StateTopic.StatusKey, StateRecords.Write(Advance(activation.Status.Current)));
         await writer.CommitAsync();
 
         (_committed, _isOpen, ChangeTimestampUs) = (Position, false, 0);

@@ -20,7 +20,7 @@ internal interface IChangeEncoder
     /// Returns the topic of a change, or null if the format does not publish such a change. For reads, inserts, updates and deletes,
     /// the result depends only on the table's name, and the pipeline caches it.
     /// </summary>
-    /// <exception cref="Sources.CaptureException">The routing settings do not fit the table.</exception>
+    /// <exception cref="ConnectException">The routing settings do not fit the table.</exception>
     TopicRoute? Route(Change change);
 
     /// <summary>Writes the records of a change in order, such as a delete and its tombstone, or a truncation for each partition.</summary>
@@ -28,7 +28,7 @@ internal interface IChangeEncoder
     /// <param name="topic">The topic that <see cref="Route"/> selected.</param>
     /// <param name="keyOnly">True to restrict the row images to the key columns, after the full records proved too large.</param>
     /// <param name="output">Receives the records.</param>
-    /// <exception cref="Sources.CaptureException">The routing settings do not fit the table.</exception>
+    /// <exception cref="ConnectException">The routing settings do not fit the table.</exception>
     void Encode(Change change, TopicLayout topic, bool keyOnly, IRecordWriter output);
 
     /// <summary>Returns the primary key of a row change for an error message, such as <c>{"id":42}</c>, or null without a key.</summary>

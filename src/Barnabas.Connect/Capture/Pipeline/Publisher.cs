@@ -1,6 +1,4 @@
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
@@ -34,7 +32,7 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
     }
 
     /// <summary>Sends all records of a change, or none if the change is rejected.</summary>
-    /// <exception cref="CaptureException">The topic cannot accept the change.</exception>
+    /// <exception cref="ConnectException">The topic cannot accept the change.</exception>
     public ValueTask PublishAsync(Change change)
     {
         if (change.Kind is ChangeKind.Truncate or ChangeKind.Ddl)
@@ -88,7 +86,7 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
 
         if (topic.Layout.IsCompacted && _records.HasNullKey)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"A record of {change.Table.Name} has no key, but the topic {topic.Layout.Name} is compacted. "
                 + "Set cleanup.policy=delete on the topic.");
         }
@@ -124,14 +122,14 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
             + $"but {setting} is {(limit == _producerLimit.Bytes ? limit : topic.MaxMessageBytes)}.";
         if (!isRow || !activation.Settings.OversizeKeyOnly)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"{problem} Raise that limit{(isRow ? ", list the large column in columns.exclude, or set oversize=key-only" : "")}.");
         }
 
         Encode(change, topic, keyOnly: true);
         if (_records.LargestBytes > limit)
         {
-            throw new CaptureException($"{problem} Its key alone is too large. Raise that limit.");
+            throw new ConnectException($"{problem} Its key alone is too large. Raise that limit.");
         }
 
         _totals.Oversized++;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Barnabas.Base.Bytes;
 using Barnabas.Client.Producing;
-using Barnabas.Connect.Capture.Pipeline.Kafka;
+using Barnabas.Connect.Runtime;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Connect.Capture.Pipeline;

@@ -1,12 +1,12 @@
+using Barnabas.Connect.Runtime;
+
 namespace Barnabas.Connect.Capture.Pipeline;
 
 /// <summary>Holds the current status of this instance. Thread-safe.</summary>
 internal sealed class StatusBoard
 {
     private readonly Lock _lock = new();
-    private volatile CaptureStatus _current = new() { Instance = $"{Environment.MachineName}:{Environment.ProcessId}", UpdatedMs = NowMs };
-
-    public static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private volatile CaptureStatus _current = new() { Instance = InstanceRunner.InstanceName, UpdatedMs = WallClock.NowMs };
 
     public CaptureStatus Current => _current;
 
@@ -14,7 +14,7 @@ internal sealed class StatusBoard
     {
         lock (_lock)
         {
-            _current = change(_current) with { UpdatedMs = NowMs };
+            _current = change(_current) with { UpdatedMs = WallClock.NowMs };
         }
     }
 
@@ -22,6 +22,7 @@ internal sealed class StatusBoard
 
     public void SetError(CapturePhase phase, string message) => Update(status => status with
     {
-        Phase = phase, LastError = message, LastErrorMs = NowMs, Retries = status.Retries + (phase == CapturePhase.Retrying ? 1 : 0),
+        Phase = phase, LastError = message, LastErrorMs = WallClock.NowMs,
+        Retries = status.Retries + (phase == CapturePhase.Retrying ? 1 : 0),
     });
 }

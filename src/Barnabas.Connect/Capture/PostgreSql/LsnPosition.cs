@@ -8,13 +8,13 @@ internal sealed class LsnPosition(ulong value) : SourcePosition
 {
     public ulong Value { get; } = value;
 
-    /// <exception cref="CaptureException">The text is not an LSN.</exception>
+    /// <exception cref="ConnectException">The text is not an LSN.</exception>
     public static LsnPosition Parse(string text) =>
         text.Split('/') is [var first, var second]
         && uint.TryParse(first, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint high)
         && uint.TryParse(second, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint low)
             ? new LsnPosition((ulong)high << 32 | low)
-            : throw new CaptureException($"'{text}' is not a PostgreSQL position. Write a log sequence number, such as 0/16B3748.");
+            : throw new ConnectException($"'{text}' is not a PostgreSQL position. Write a log sequence number, such as 0/16B3748.");
 
     public override bool Contains(SourcePosition other) => Value >= ((LsnPosition)other).Value;
 

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Barnabas.Connect.Capture.Config;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.PostgreSql;
 
@@ -11,7 +10,7 @@ internal sealed class ObjectNames
     private const int MaxLength = 63;
     private const int HashLength = 8;
 
-    /// <exception cref="CaptureException">A name in the settings is invalid.</exception>
+    /// <exception cref="ConnectException">A name in the settings is invalid.</exception>
     public ObjectNames(CaptureSettings settings)
     {
         Slot = settings.Source.Slot ?? Derive("barnabas_", settings.Name);
@@ -21,7 +20,7 @@ internal sealed class ObjectNames
         // The replication protocol takes this name unquoted.
         if (Slot.Length is 0 or > MaxLength || !Slot.All(IsSlotCharacter) || char.IsAsciiDigit(Slot[0]))
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"source.slot is '{Slot}'. Use at most {MaxLength} lowercase letters, digits and underscores, and start with a letter.");
         }
     }

@@ -76,9 +76,9 @@ internal sealed class PostgreSqlSession : ISourceSession
         {
             await new ChangeStream(_wal, relations, _known, _partitions, sink, _warnings, _start).RunAsync(cancellationToken);
         }
-        catch (CaptureException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
+        catch (ConnectException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
         {
-            throw new CaptureException($"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
+            throw new ConnectException($"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
                 + $"{_start}. {Remedies.Reset}", failure);
         }
     }

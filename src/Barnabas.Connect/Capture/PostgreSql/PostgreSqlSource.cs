@@ -72,7 +72,7 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         var slot = new ReplicationSlot(connection, _names);
         if (await slot.ReadAsync(cancellationToken) is { IsCompatible: false })
         {
-            throw new CaptureException($"Cannot start, because {slot.DescribeForeign()}.");
+            throw new ConnectException($"Cannot start, because {slot.DescribeForeign()}.");
         }
 
         ReplicationSystemIdentification server;
@@ -140,7 +140,7 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
                 connection = null;
                 return result;
             }
-            catch (Exception failure) when (failure is SourceUnavailableException or CaptureException)
+            catch (Exception failure) when (failure is SourceUnavailableException or ConnectException)
             {
                 failures.Add(failure);
             }
@@ -151,8 +151,8 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         }
 
         string message = string.Join(' ', failures.Select(failure => failure.Message));
-        throw failures.Find(failure => failure is CaptureException) is { } fatal
-            ? new CaptureException(message, fatal)
+        throw failures.Find(failure => failure is ConnectException) is { } fatal
+            ? new ConnectException(message, fatal)
             : new SourceUnavailableException(message, failures[0]);
     }
 }

@@ -63,12 +63,12 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<List<CatalogTable>> UpdateAsync(Action<string> warn, CancellationToken cancellationToken)
     {
-        Definition definition = await ReadAsync(cancellationToken) ?? throw new CaptureException(
+        Definition definition = await ReadAsync(cancellationToken) ?? throw new ConnectException(
             $"Publication {name} does not exist, so PostgreSQL did not record the changes for this capture. {Remedies.Reset}");
         List<CatalogTable> tables = await _catalog.ListAsync(cancellationToken);
         if (CheckDefinition(definition, tables).FirstOrDefault() is { } problem)
         {
-            throw new CaptureException($"Changes may be missing, because {problem}. {Remedies.Reset}");
+            throw new ConnectException($"Changes may be missing, because {problem}. {Remedies.Reset}");
         }
 
         if (IsManaged && await ChangeMembersAsync(tables, warn, cancellationToken))

@@ -69,7 +69,7 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     public Task EvictPredecessorAsync(CancellationToken cancellationToken) => WaitForReleaseAsync(evict: true, cancellationToken);
 
     /// <summary>Verifies that the slot delivers every transaction after a position. PostgreSQL would skip ahead silently.</summary>
-    /// <exception cref="CaptureException">The slot is missing, invalidated or ahead of the position.</exception>
+    /// <exception cref="ConnectException">The slot is missing, invalidated or ahead of the position.</exception>
     public async Task VerifyAsync(LsnPosition position, CancellationToken cancellationToken)
     {
         string? problem = await ReadAsync(cancellationToken) switch
@@ -83,7 +83,7 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         };
         if (problem is not null)
         {
-            throw new CaptureException($"The changes after position {position} are not available: replication slot {names.Slot} at "
+            throw new ConnectException($"The changes after position {position} are not available: replication slot {names.Slot} at "
                 + $"{connection.Endpoint} {problem}. {Remedies.Reset}");
         }
     }

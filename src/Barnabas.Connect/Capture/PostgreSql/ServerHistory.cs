@@ -18,7 +18,7 @@ internal static class ServerHistory
     public static byte[] EncodeTimeline(ReplicationSystemIdentification server) => Encoding.ASCII.GetBytes($"{server.Timeline}");
 
     /// <summary>Verifies the server, and returns its timeline for <see cref="TimelineKey"/> if that has changed.</summary>
-    /// <exception cref="CaptureException">The server has another history.</exception>
+    /// <exception cref="ConnectException">The server has another history.</exception>
     public static async Task<byte[]?> VerifyAsync(
         WalConnection wal, Endpoint endpoint, SourceCheckpoint checkpoint, CancellationToken cancellationToken)
     {
@@ -26,7 +26,7 @@ internal static class ServerHistory
         var position = (LsnPosition)checkpoint.Position;
         if (GetIdentity(server) != checkpoint.Identity)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"Position {position} belongs to system and database {checkpoint.Identity}, but PostgreSQL at {endpoint} is "
                 + $"{GetIdentity(server)}. Correct the source setting, unless the database has moved. {Remedies.Reset}");
         }
@@ -40,18 +40,18 @@ internal static class ServerHistory
 
         LsnPosition? fork = server.Timeline < timeline ? null
             : await wal.FindSwitchPointAsync(server.Timeline, timeline, cancellationToken);
-        return fork is not null && fork.Contains(position) ? EncodeTimeline(server) : throw new CaptureException(
+        return fork is not null && fork.Contains(position) ? EncodeTimeline(server) : throw new ConnectException(
             $"The capture has published timeline {timeline} up to position {position}, but PostgreSQL at {endpoint} is on timeline "
             + $"{server.Timeline}, which {(fork is null ? "does not continue it" : $"left it at {fork}")}. A failover or a restore may "
             + $"have lost published transactions. {Remedies.Reset}");
     }
 
-    /// <exception cref="CaptureException">The server's WAL ends before the position.</exception>
+    /// <exception cref="ConnectException">The server's WAL ends before the position.</exception>
     public static void VerifyEnd(ReplicationSystemIdentification server, LsnPosition position, Endpoint endpoint)
     {
         if ((ulong)server.XLogPos < position.Value)
         {
-            throw new CaptureException($"The WAL of PostgreSQL at {endpoint} ends at {server.XLogPos}, before position {position}. "
+            throw new ConnectException($"The WAL of PostgreSQL at {endpoint} ends at {server.XLogPos}, before position {position}. "
                 + $"The server may have been restored from a backup. {Remedies.Reset}");
         }
     }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Config;
 
 namespace Barnabas.Connect.Capture.Routing;
 
@@ -11,7 +11,7 @@ namespace Barnabas.Connect.Capture.Routing;
 internal sealed record HashRule(NamePattern Pattern, string[]? Columns);
 
 /// <summary>The lists of the <c>canal.mq.*</c> settings. In each list, the first entry that matches applies. Immutable.</summary>
-/// <param name="settings">The settings. The constructor throws a <see cref="CaptureException"/> for an invalid entry.</param>
+/// <param name="settings">The settings. The constructor throws a <see cref="ConnectException"/> for an invalid entry.</param>
 internal sealed class CanalRules(CanalRouting settings)
 {
     private const string TopicKey = "canal.mq.dynamicTopic";
@@ -64,7 +64,7 @@ internal sealed class CanalRules(CanalRouting settings)
             ? (entry[..colon].Trim(), entry[(colon + 1)..].Trim())
             : (entry, null);
 
-    private static CaptureException Invalid(string key, string entry, string form) =>
+    private static ConnectException Invalid(string key, string entry, string form) =>
         new($"{key} has the invalid entry '{entry}'; write {form}");
 
     private string? FindTopic(string name, bool isTable) =>

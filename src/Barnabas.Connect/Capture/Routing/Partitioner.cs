@@ -2,7 +2,6 @@ using Barnabas.Client.Partitioners;
 using Barnabas.Connect.Capture.Formats.Canal;
 using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.Routing;
 
@@ -16,7 +15,7 @@ internal abstract class Partitioner
     /// <param name="key">The row's key in Debezium's format.</param>
     /// <param name="topic">The table's topic.</param>
     /// <param name="text">Converts the values that Canal's routing hashes.</param>
-    /// <exception cref="CaptureException">The row lacks a value that determines its partition.</exception>
+    /// <exception cref="ConnectException">The row lacks a value that determines its partition.</exception>
     public abstract int GetPartition(Row row, ReadOnlySpan<byte> key, TopicLayout topic, CanalText text);
 
     /// <summary>All rows go to one partition.</summary>
@@ -50,7 +49,7 @@ internal abstract class Partitioner
             {
                 if (row.GetKind(slot) is ValueKind.Absent or ValueKind.Unavailable)
                 {
-                    throw new CaptureException(
+                    throw new ConnectException(
                         $"A change of {table.Name} lacks the column {table.Columns[slot].Name}, which canal.mq.partitionHash needs. "
                         + "Hash $pk$ instead, or set REPLICA IDENTITY FULL on the table and run barnabas capture reset --to snapshot.");
                 }

@@ -15,7 +15,7 @@ internal sealed record TableRoute(TableName Table, TopicRoute Topic, string Part
 internal static class RouteCheck
 {
     /// <summary>Returns the routes. A table that cannot be routed has an error instead.</summary>
-    /// <exception cref="CaptureException">The routing settings are invalid.</exception>
+    /// <exception cref="ConnectException">The routing settings are invalid.</exception>
     public static (List<TableRoute> Routes, List<Finding> Findings) Run(CaptureSettings settings, IEnumerable<Table> tables)
     {
         var router = new Router(settings);
@@ -37,7 +37,7 @@ internal static class RouteCheck
                         + (settings.Source.Kind == SourceKind.PostgreSql ? ", and a delete needs REPLICA IDENTITY FULL" : "")));
                 }
             }
-            catch (CaptureException invalid)
+            catch (ConnectException invalid)
             {
                 findings.Add(new Finding(IsError: true, invalid.Message.TrimEnd('.')));
             }

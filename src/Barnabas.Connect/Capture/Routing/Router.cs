@@ -1,12 +1,11 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.Routing;
 
 /// <summary>Selects the topic and the partitioner of a table, by the default rules or by Canal's. Immutable.</summary>
-/// <param name="settings">The settings. The constructor throws a <see cref="CaptureException"/> for invalid routing.</param>
+/// <param name="settings">The settings. The constructor throws a <see cref="ConnectException"/> for invalid routing.</param>
 internal sealed class Router(CaptureSettings settings)
 {
     private const int MaxTopicLength = 249;
@@ -19,7 +18,7 @@ internal sealed class Router(CaptureSettings settings)
     private int UnhashedPartition => settings.Canal is { PartitionHash: null, Partition: { } partition } ? partition : 0;
 
     /// <summary>Returns the topic of a table's rows and truncations.</summary>
-    /// <exception cref="CaptureException">The topic name is invalid.</exception>
+    /// <exception cref="ConnectException">The topic name is invalid.</exception>
     public TopicRoute GetTopic(TableName table)
     {
         if (_rules is null)
@@ -35,7 +34,7 @@ internal sealed class Router(CaptureSettings settings)
     public TopicRoute GetDdlTopic(TableName table) =>
         _rules is not null && settings.Format == CaptureFormat.Canal ? GetTopic(table) : CreateRoute(settings.Name);
 
-    /// <exception cref="CaptureException">A hash column is not captured.</exception>
+    /// <exception cref="ConnectException">A hash column is not captured.</exception>
     public Partitioner CreatePartitioner(Table table)
     {
         if (_rules is null)
@@ -63,7 +62,7 @@ internal sealed class Router(CaptureSettings settings)
             : [GetTablePartition(table)];
 
     private static string ToTopicName(string name, TableName table) => name.Length > MaxTopicLength || name is "." or ".."
-        ? throw new CaptureException(
+        ? throw new ConnectException(
             $"The topic name '{name}' of {table} is invalid. Choose a name of at most {MaxTopicLength} characters other than '.' and '..'.")
         : string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' ? letter : '_'));
 
@@ -72,13 +71,13 @@ internal sealed class Router(CaptureSettings settings)
         var slot = Array.FindIndex(table.Columns, column => column.Name == name);
         if (slot < 0)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"canal.mq.partitionHash names the column {name}, which {table.Name} does not have. "
                 + $"Write $pk$, or one of these names in the same case: {string.Join(", ", table.Columns.Select(column => column.Name))}.");
         }
 
         return table.Columns[slot].IsExcluded && !table.Key.Contains(slot)
-            ? throw new CaptureException(
+            ? throw new ConnectException(
                 $"canal.mq.partitionHash names the column {name} of {table.Name}, which columns.exclude removes. Change either setting.")
             : slot;
     }

@@ -4,7 +4,7 @@ namespace Barnabas.Connect.Capture.Sources;
 
 /// <summary>
 /// A database to capture. An instance holds only settings, and each call opens its own connections. Here and in the related
-/// interfaces, a call fails with <see cref="SourceUnavailableException"/> to be retried, or with <see cref="CaptureException"/>
+/// interfaces, a call fails with <see cref="SourceUnavailableException"/> to be retried, or with <see cref="ConnectException"/>
 /// to stop the capture. A call ends promptly when it is cancelled, even if the server hangs.
 /// </summary>
 internal interface ISource
@@ -16,7 +16,7 @@ internal interface ISource
     Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken);
 
     /// <summary>Parses a stored position, or the argument of <c>capture reset --to</c>.</summary>
-    /// <exception cref="CaptureException">The text is not a position of this kind of database.</exception>
+    /// <exception cref="ConnectException">The text is not a position of this kind of database.</exception>
     SourcePosition ParsePosition(string text);
 
     /// <summary>

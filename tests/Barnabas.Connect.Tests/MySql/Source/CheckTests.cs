@@ -45,7 +45,7 @@ public sealed class CheckTests(PrivateServers servers)
         Assert.StartsWith("binlog_expire_logs_seconds", Assert.Single(findings, finding => !finding.IsError).Problem);
 
         // A capture that runs meanwhile stops at the first such transaction.
-        var failure = await Assert.ThrowsAsync<CaptureException>(async () =>
+        var failure = await Assert.ThrowsAsync<ConnectException>(async () =>
         {
             await using var stream = await database.StreamAsync(start);
             stream.Run("INSERT INTO t VALUES (3)");

@@ -84,7 +84,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
         await using var stream = await database.StreamAsync();
         Prepare(database, "'big'", $"INSERT INTO t VALUES (REPEAT('x', {PreparedTransactions.MaxBytes}))");
         database.Run("XA ROLLBACK 'big'");
-        Assert.Matches($@"table {database.Name}\.t.*32 MiB.*{Reset}", await stream.WaitForFailureAsync<CaptureException>());
+        Assert.Matches($@"table {database.Name}\.t.*32 MiB.*{Reset}", await stream.WaitForFailureAsync<ConnectException>());
     }
 
     // https://github.com/zendesk/maxwell/issues/345
@@ -101,7 +101,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
         Assert.Empty(stream.Run(session + "INSERT INTO other SELECT id FROM t; DELETE FROM other"));
         Assert.Equal(setting.Contains("STATEMENT") ? 1 : 0, stream.Warnings.Count);
 
-        var failure = Assert.Throws<CaptureException>(() => stream.Run(session + "UPDATE t SET id=2"));
+        var failure = Assert.Throws<ConnectException>(() => stream.Run(session + "UPDATE t SET id=2"));
         Assert.Matches(
             $@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", failure.Message);
         Assert.Empty(stream.TakeLines());
@@ -118,9 +118,9 @@ public sealed class PrivateServerTests(PrivateServers servers)
         Polling.Until(() =>
             database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
 
-        var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(old, default));
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => database.Source.ConnectAsync(old, default));
         Assert.Matches($"purged the binlog after position '{old.Position}'.*{Reset}", failure.Message);
-        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(old.Position, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(old.Position, default));
         Assert.Equal(["Insert t 2,excluded"], await database.CaptureAsync("INSERT INTO t VALUES (2, '')"));
     }
 
@@ -147,7 +147,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
         RunWithoutGtids("INSERT INTO t VALUES (2, '')");
         foreach (var checkpoint in new[] { streamed, reset })
         {
-            var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(checkpoint, default));
+            var failure = await Assert.ThrowsAsync<ConnectException>(() => database.Source.ConnectAsync(checkpoint, default));
             Assert.Matches($"without GTIDs in binlog.*after position '{checkpoint.Position}'.*{Reset}", failure.Message);
         }
 
@@ -194,7 +194,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
         var start = await database.Source.InitializeAsync(null, default);
         database.Run("CREATE TABLE t (v TIME(2)); INSERT INTO t VALUES (1); DROP TABLE t");
         await using var stream = await database.StreamAsync(start);
-        Assert.Contains("precision is unknown", await stream.WaitForFailureAsync<CaptureException>());
+        Assert.Contains("precision is unknown", await stream.WaitForFailureAsync<ConnectException>());
     }
 
     [Fact]
@@ -269,7 +269,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
         var waiting = await Assert.ThrowsAsync<SourceUnavailableException>(() => database.Source.ConnectAsync(ahead, default));
         Assert.Contains($"{hosts[1]} lacks transactions", waiting.Message);
         UseHosts(hosts[1]);
-        Assert.Contains(Reset, (await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(ahead, default))).Message);
+        Assert.Contains(Reset, (await Assert.ThrowsAsync<ConnectException>(() => database.Source.ConnectAsync(ahead, default))).Message);
     }
 
     // The server detaches a prepared transaction from its session only after the session has ended.

@@ -212,9 +212,9 @@ public sealed class SnapshotTests
         database.Run("INSERT INTO t VALUES (1, 'a')");
         await using (var stream = await database.StreamAsync(start))
         {
-            Assert.Contains("keybcs2", await stream.WaitForFailureAsync<CaptureException>());
+            Assert.Contains("keybcs2", await stream.WaitForFailureAsync<ConnectException>());
             Assert.Contains(
-                "keybcs2", (await Assert.ThrowsAsync<CaptureException>(() => ReadAsync(stream, database.GetName("t")))).Message);
+                "keybcs2", (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(stream, database.GetName("t")))).Message);
         }
 
         database.Settings = database.Settings with { Tables = new TableFilter($"{database.Name}.t", null, $"{database.Name}.t.v") };

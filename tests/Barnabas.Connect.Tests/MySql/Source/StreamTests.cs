@@ -181,7 +181,7 @@ public sealed class StreamTests
         var database = new TestDatabase(MySqlFlavor.MariaDb, Table);
         await using var stream = await database.StreamAsync();
         database.Run("ALTER TABLE t ADD SYSTEM VERSIONING; INSERT INTO t VALUES (1, 'a')");
-        Assert.Contains($"{database.Name}.t is system-versioned", await stream.WaitForFailureAsync<CaptureException>());
+        Assert.Contains($"{database.Name}.t is system-versioned", await stream.WaitForFailureAsync<ConnectException>());
         Assert.Contains(await database.Source.CheckAsync(default), finding => finding.IsError && finding.Problem.Contains("versioned"));
     }
 
@@ -210,12 +210,12 @@ public sealed class StreamTests
             return (await Assert.ThrowsAsync<T>(() => database.Source.CheckAsync(default))).Message;
         }
 
-        var denied = await FailAsync<CaptureException>(source with { Password = "wrong-secret" });
+        var denied = await FailAsync<ConnectException>(source with { Password = "wrong-secret" });
         Assert.Contains("source.password", denied);
         Assert.DoesNotContain("wrong-secret", denied);
         var kind = flavor == MySqlFlavor.MySql ? SourceKind.MariaDb : SourceKind.MySql;
-        Assert.Contains($"with {database.Server.Url.Split(':')[0]}://", await FailAsync<CaptureException>(source with { Kind = kind }));
+        Assert.Contains($"with {database.Server.Url.Split(':')[0]}://", await FailAsync<ConnectException>(source with { Kind = kind }));
         await FailAsync<SourceUnavailableException>(source with { Hosts = [new SourceHost("127.0.0.1", Ports.Take())] });
-        Assert.Contains("GTID set", Assert.Throws<CaptureException>(() => database.Source.ParsePosition("binlog.000001:4")).Message);
+        Assert.Contains("GTID set", Assert.Throws<ConnectException>(() => database.Source.ParsePosition("binlog.000001:4")).Message);
     }
 }

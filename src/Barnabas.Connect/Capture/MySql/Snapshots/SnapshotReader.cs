@@ -29,7 +29,7 @@ internal sealed class SnapshotReader : ISnapshotReader
     {
         if (TableChecks.FindObstacles(definition, filter).FirstOrDefault() is { } obstacle)
         {
-            throw new CaptureException(obstacle);
+            throw new ConnectException(obstacle);
         }
 
         var table = definition.ToTable(filter);
@@ -95,7 +95,7 @@ internal sealed class SnapshotReader : ISnapshotReader
         }
         catch (Exception error) when (error is FormatException or InvalidDataException)
         {
-            throw new CaptureException($"cannot read a row of {Current.Table.Name}: {error.Message}; repair or exclude the table", error);
+            throw new ConnectException($"cannot read a row of {Current.Table.Name}: {error.Message}; repair or exclude the table", error);
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.MySql.Streaming;
 
@@ -23,7 +22,7 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
     public long Length { get; private set; }
 
     /// <summary>Appends an event and its offset in the binlog file.</summary>
-    /// <exception cref="CaptureException">The temporary file cannot be written.</exception>
+    /// <exception cref="ConnectException">The temporary file cannot be written.</exception>
     public void Append(ReadOnlySpan<byte> bytes, long position)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
@@ -137,7 +136,7 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"cannot store a transaction of more than {Length >> 20} MiB in {Path.GetTempPath()}: {error.Message.TrimEnd('.')}; "
                 + "set TMPDIR to a writable folder with free space", error);
         }

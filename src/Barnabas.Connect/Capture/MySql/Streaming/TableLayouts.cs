@@ -70,7 +70,7 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
             }
 
             candidates = current is { IsSystemVersioned: true }
-                ? throw new CaptureException(TableChecks.DescribeSystemVersioning(name))
+                ? throw new ConnectException(TableChecks.DescribeSystemVersioning(name))
                 : [.. current?.Columns ?? [], .. candidates];
         }
 

@@ -55,7 +55,7 @@ internal sealed class TransactionPublisher(
         _decoder.Open(rows, layout);
         if (!_decoder.HasAllColumns)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"transaction {_change.Gtid} changes table {layout.Table.Name}, but the binlog has only some columns of the rows; set "
                 + $"binlog_row_image=FULL for the server and every session, then {ServerHistory.ResetRemedy}");
         }

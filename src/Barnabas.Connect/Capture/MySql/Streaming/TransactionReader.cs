@@ -79,7 +79,7 @@ internal sealed class TransactionReader : IDisposable
     {
         if (start.IsAnonymous)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"the transaction after position '{Position}' has no GTID; set gtid_mode=ON, then {ServerHistory.ResetRemedy}");
         }
 
@@ -166,7 +166,7 @@ internal sealed class TransactionReader : IDisposable
     {
         if (statement.Tables.Where(_context.IsCaptured).ToList() is [var table, ..])
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"transaction {_start.Gtid} changes table {table}, but the binlog has the statement instead of the rows; set "
                 + $"binlog_format=ROW for the server and every session, then {ServerHistory.ResetRemedy}");
         }
@@ -189,7 +189,7 @@ internal sealed class TransactionReader : IDisposable
                 // The first event of a spool that has rows is a table map.
                 _spool.TryRead(out var bytes, out var position);
                 var map = TableMap.Parse(new BinlogEvent(bytes, position, position));
-                throw new CaptureException(
+                throw new ConnectException(
                     $"XA transaction {prepare.Xa} at {_start.Gtid} changes table {map.Database}.{map.Name}, and the prepared transactions "
                     + $"now exceed {PreparedTransactions.MaxBytes >> 20} MiB; wait until it has ended, then {ServerHistory.ResetRemedy}");
             }

@@ -1,5 +1,5 @@
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline.State;
 

@@ -1,9 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline.State;
 
@@ -66,12 +65,8 @@ internal sealed record StoredTable(string Schema, string Table, TableStage Stage
 internal sealed partial class StateRecords : JsonSerializerContext
 {
     public const string CheckpointKey = "checkpoint";
-    public const string StatusKey = "status";
     public const string TablePrefix = "table/";
     public const string SourcePrefix = "source/";
-
-    /// <summary>A request is a <see cref="StoredTable"/> under a unique key. The commit that accepts it also removes it.</summary>
-    public const string RequestPrefix = "request/";
 
     public static string GetKey(TableName table) => $"{TablePrefix}{Uri.EscapeDataString(table.Schema)}/{Uri.EscapeDataString(table.Name)}";
 
@@ -91,17 +86,6 @@ internal sealed partial class StateRecords : JsonSerializerContext
         }
     }
 
-    /// <exception cref="CaptureException">The value is not what this version writes.</exception>
-    public static T Read<T>(string key, byte[] value, JsonTypeInfo<T> type)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(value, type) ?? throw new JsonException("The value is null.");
-        }
-        catch (JsonException invalid)
-        {
-            throw new CaptureException(
-                $"The entry '{key}' of the state topic is invalid: {invalid.Message} Start over with barnabas capture delete.", invalid);
-        }
-    }
+    /// <exception cref="ConnectException">The value is not what this version writes.</exception>
+    public static T Read<T>(string key, byte[] value, JsonTypeInfo<T> type) => StateTopic.Parse(ConnectorKind.Capture, key, value, type);
 }

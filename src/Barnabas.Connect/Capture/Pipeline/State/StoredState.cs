@@ -1,4 +1,4 @@
-using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline.State;
 
@@ -6,24 +6,24 @@ namespace Barnabas.Connect.Capture.Pipeline.State;
 internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
 {
     /// <summary>Returns the checkpoint, or null before the first start.</summary>
-    /// <exception cref="CaptureException">A newer version wrote the checkpoint, or the checkpoint was removed.</exception>
+    /// <exception cref="ConnectException">A newer version wrote the checkpoint, or the checkpoint was removed.</exception>
     public StoredCheckpoint? ReadCheckpoint()
     {
         if (!entries.TryGetValue(StateRecords.CheckpointKey, out var value))
         {
             // A first start here would continue at the end of the log, although the tables count as read.
-            return ReadTables().Count == 0 ? null : throw new CaptureException(
+            return ReadTables().Count == 0 ? null : throw new ConnectException(
                 "The state topic lists tables but has no position. Start over with barnabas capture delete.");
         }
 
         var checkpoint = StateRecords.Read(StateRecords.CheckpointKey, value, StateRecords.Default.StoredCheckpoint);
-        return checkpoint.Version == StoredCheckpoint.CurrentVersion ? checkpoint : throw new CaptureException(
+        return checkpoint.Version == StoredCheckpoint.CurrentVersion ? checkpoint : throw new ConnectException(
             $"The state topic has format {checkpoint.Version}, but this program reads format {StoredCheckpoint.CurrentVersion}. "
             + "Run the version of Barnabas that wrote the state.");
     }
 
-    public CaptureStatus? ReadStatus() => entries.TryGetValue(StateRecords.StatusKey, out var value)
-        ? StateRecords.Read(StateRecords.StatusKey, value, StateRecords.Default.CaptureStatus)
+    public CaptureStatus? ReadStatus() => entries.TryGetValue(StateTopic.StatusKey, out var value)
+        ? StateRecords.Read(StateTopic.StatusKey, value, StateRecords.Default.CaptureStatus)
         : null;
 
     public List<StoredTable> ReadTables() =>

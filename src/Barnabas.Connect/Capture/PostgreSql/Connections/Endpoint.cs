@@ -57,12 +57,12 @@ internal sealed class Endpoint(SourceSettings source, SourceHost host, string ap
     public Exception? Translate(Exception failure, bool isConnecting) => failure switch
     {
         PostgresException error when IsTransient(error.SqlState) => new SourceUnavailableException(Describe(error), error),
-        PostgresException error => new CaptureException(Describe(error) + GetRemedy(error.SqlState), error),
+        PostgresException error => new ConnectException(Describe(error) + GetRemedy(error.SqlState), error),
         NpgsqlException { InnerException: AuthenticationException or CryptographicException or FileNotFoundException } =>
-            new CaptureException(
+            new ConnectException(
                 $"The TLS handshake with PostgreSQL at {host} failed: {failure.InnerException.Message.TrimEnd('.')}. "
                 + "Check source.tls.ca and the host names in the server's certificate.", failure),
-        NpgsqlException { InnerException: null } when isConnecting => new CaptureException(
+        NpgsqlException { InnerException: null } when isConnecting => new ConnectException(
             $"Cannot connect to PostgreSQL at {host}: {failure.Message.TrimEnd('.')}. Check source.tls and source.password.", failure),
 
         // Npgsql describes the regular end of a replication stream as its own bug.

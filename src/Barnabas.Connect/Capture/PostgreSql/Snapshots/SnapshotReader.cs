@@ -63,7 +63,7 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
         ReadOnlySpan<byte> line = _line.Bytes.AsSpan(0, _length - 1);
         if (line.Contains((byte)'\n') || line.Count((byte)'\t') != Math.Max(_fields.Length - 1, 0))
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"A row of table {layout.Table.Name} at position {new LsnPosition(Current.Lsn)} does not have "
                 + $"{Plural.Format(_fields.Length, "column")}. Add the table to tables.exclude, and report the problem.");
         }

@@ -50,7 +50,7 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
 
             return view;
         }
-        catch (CaptureException failure) when (CallGuard.HasState(
+        catch (ConnectException failure) when (CallGuard.HasState(
             failure, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName))
         {
             return null;

@@ -48,7 +48,7 @@ internal sealed class ChangeStream(
         }
         catch (InvalidDataException failure)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"The replication stream cannot be decoded after position {_position}: {failure.Message}. {Remedies.Reset}", failure);
         }
     }

@@ -1,6 +1,5 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
-using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.PostgreSql.Values;
 
@@ -34,7 +33,7 @@ internal sealed class TableLayout
     public bool IsNeeded(int ordinal) => _isNeeded[ordinal];
 
     /// <summary>Parses a value that is not null. The text may be overwritten.</summary>
-    /// <exception cref="CaptureException">The text is not a value of the column's type.</exception>
+    /// <exception cref="ConnectException">The text is not a value of the column's type.</exception>
     public void Parse(Span<byte> text, Row row, int ordinal, ulong lsn)
     {
         try
@@ -45,7 +44,7 @@ internal sealed class TableLayout
         {
             // The value may be confidential, so the message omits it and the original exception.
             Column column = Table.Columns[ordinal];
-            throw new CaptureException(
+            throw new ConnectException(
                 $"Column {column.Name} of table {Table.Name} has a value at position {new LsnPosition(lsn)} that cannot be parsed as "
                 + $"{column.TypeText}. Add the column to columns.exclude, and report the problem.");
         }

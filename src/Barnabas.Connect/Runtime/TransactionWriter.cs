@@ -3,7 +3,14 @@ using Barnabas.Client;
 using Barnabas.Client.Producing;
 using Barnabas.Protocol.Records;
 
-namespace Barnabas.Connect.Capture.Pipeline.Kafka;
+namespace Barnabas.Connect.Runtime;
+
+/// <summary>A record that was appended. Its result may be ignored, because the commit reports a record that fails. Immutable.</summary>
+internal readonly struct SentRecord(ValueTask<RecordPlace> result)
+{
+    /// <summary>The offset of the record, or -1 if the record is pending or has failed, or if the broker did not return it.</summary>
+    public long Offset => result.IsCompletedSuccessfully ? result.Result.Offset : -1;
+}
 
 /// <summary>
 /// Writes records and state in consecutive Kafka transactions. A transaction is always open locally, and reaches the coordinator with
@@ -15,13 +22,13 @@ internal sealed class TransactionWriter : IAsyncDisposable
     private const long NoCall = long.MaxValue;
 
     private readonly ProducerCore _producer;
-    private readonly string _stateTopic;
+    private readonly string _stateTopic, _keyPrefix;
     private readonly CancellationToken _abandon;
     private Transaction _transaction = null!;
     private long _callStartedMs = NoCall;
 
     private TransactionWriter(KafkaClients clients, CancellationToken abandon) =>
-        (_producer, _stateTopic, _abandon) = (clients.CreateProducer(), clients.StateTopic, abandon);
+        (_producer, _stateTopic, _keyPrefix, _abandon) = (clients.CreateProducer(), clients.StateTopic, clients.Kind.KeyPrefix, abandon);
 
     /// <summary>True once a call has failed or was cancelled.</summary>
     public bool IsBroken => _callStartedMs != NoCall;
@@ -32,8 +39,11 @@ internal sealed class TransactionWriter : IAsyncDisposable
     /// <summary>The largest record that the producer accepts, and the setting that limits it.</summary>
     public (long Bytes, string Key) RecordLimit =>
         _producer.Sender.Settings is var settings && settings.MaxRecordBytes < settings.MemoryBytes
-            ? (settings.MaxRecordBytes, "kafka.max.request.size")
-            : (settings.MemoryBytes, "kafka.buffer.memory");
+            ? (settings.MaxRecordBytes, $"{_keyPrefix}max.request.size")
+            : (settings.MemoryBytes, $"{_keyPrefix}buffer.memory");
+
+    /// <summary>The topic whose records were the first to fail in the open transaction, or null. Read it after a call has failed.</summary>
+    public string? FailedTopic => _producer.Sender.Transactions!.FailedTopic;
 
     /// <summary>Fences every earlier writer, and waits until the coordinator has completed that writer's last transaction.</summary>
     /// <param name="clients">Creates the producer.</param>
@@ -54,15 +64,12 @@ internal sealed class TransactionWriter : IAsyncDisposable
     }
 
     /// <summary>Appends a record. It blocks while the producer's buffer is full, which is the stream's backpressure.</summary>
-    public void Send(string topic, int partition, in SerializedRecord record)
+    public SentRecord Send(string topic, int partition, in SerializedRecord record)
     {
         _callStartedMs = Environment.TickCount64;
-
-        // The commit reports a record that fails.
-#pragma warning disable CA2012
-        _ = _producer.Send(topic, partition, record, null, _abandon);
-#pragma warning restore CA2012
+        var sent = new SentRecord(_producer.Send(topic, partition, record, null, _abandon));
         _callStartedMs = NoCall;
+        return sent;
     }
 
     /// <summary>Writes an entry of the state topic, or a tombstone.</summary>
@@ -70,8 +77,24 @@ internal sealed class TransactionWriter : IAsyncDisposable
     {
         Key = (ReadOnlySpan<byte>)Encoding.UTF8.GetBytes(key),
         Value = value is null ? OptionalBytes.Null : (ReadOnlySpan<byte>)value,
-        TimestampMs = StatusBoard.NowMs,
+        TimestampMs = WallClock.NowMs,
     });
+
+    /// <summary>Waits until every record has a result. The commit reports a record that failed.</summary>
+    public async Task FlushAsync()
+    {
+        _callStartedMs = Environment.TickCount64;
+        await _producer.FlushAsync(_abandon);
+        _callStartedMs = NoCall;
+    }
+
+    /// <summary>Discards the uncommitted records, and commits only a status.</summary>
+    public async Task StoreStatusAsync(byte[] status)
+    {
+        await AbortAsync();
+        SetState(StateTopic.StatusKey, status);
+        await CommitAsync();
+    }
 
     public async Task CommitAsync()
     {

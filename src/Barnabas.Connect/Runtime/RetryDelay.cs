@@ -1,7 +1,7 @@
-namespace Barnabas.Connect.Capture.Pipeline;
+namespace Barnabas.Connect.Runtime;
 
 /// <summary>Reports a failure and waits before the next attempt. Owned by one retry loop.</summary>
-internal sealed class RetryDelay(PipelineLimits limits, StatusBoard status, CaptureLog log)
+internal sealed class RetryDelay(ConnectorKind kind, InstanceLimits limits, Action<string> updateStatus, ConnectLog log)
 {
     private const int RepeatWarningMs = 60_000;
     private const int RecoveredAfterMs = 10_000;
@@ -14,12 +14,12 @@ internal sealed class RetryDelay(PipelineLimits limits, StatusBoard status, Capt
     public void Report(string failure)
     {
         var now = Environment.TickCount64;
-        status.SetError(CapturePhase.Retrying, failure);
+        updateStatus(failure);
         _delayMs = now - _attemptedMs > RecoveredAfterMs ? limits.MinBackoffMs : Math.Min(2 * _delayMs, limits.MaxBackoffMs);
         if (failure != _warning || now - _warnedMs >= RepeatWarningMs)
         {
             (_warning, _warnedMs) = (failure, now);
-            log.Warning($"{failure.TrimEnd('.')}. The capture retries until it succeeds.");
+            log.Warning($"{failure.TrimEnd('.')}. The {kind.Noun} retries until it succeeds.");
         }
     }
 

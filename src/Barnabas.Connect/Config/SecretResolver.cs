@@ -1,7 +1,7 @@
 using Barnabas.Base.Text;
 using Barnabas.Client.Options;
 
-namespace Barnabas.Connect.Capture.Config;
+namespace Barnabas.Connect.Config;
 
 /// <summary>
 /// Resolves <c>${env:NAME}</c>, <c>${file:PATH:KEY}</c> and <c>${dir:DIRECTORY:FILE}</c> as Kafka's providers do, and

@@ -1,23 +1,23 @@
 using System.Text.RegularExpressions;
-using Barnabas.Connect.Capture.Sources;
 
-namespace Barnabas.Connect.Capture.Config;
+namespace Barnabas.Connect.Config;
 
-/// <summary>A literal name, or a regular expression over a whole name. Both ignore case. Immutable.</summary>
+/// <summary>A literal name, or a regular expression over a whole name. Immutable.</summary>
 internal sealed class NamePattern
 {
-    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.Singleline;
-
+    private readonly RegexOptions _options = RegexOptions.CultureInvariant | RegexOptions.Singleline;
     private readonly string _key;
     private readonly Regex? _expression;
 
     /// <summary>Parses a pattern. It is a regular expression if it contains any of <c>*?+|(){}[]\$^</c>.</summary>
     /// <param name="key">The setting that contains the pattern, for the error message.</param>
     /// <param name="text">The pattern.</param>
-    /// <exception cref="CaptureException">The regular expression is invalid.</exception>
-    public NamePattern(string key, string text)
+    /// <param name="ignoresCase">Whether case is ignored, as it is in the names of tables.</param>
+    /// <exception cref="ConnectException">The regular expression is invalid.</exception>
+    public NamePattern(string key, string text, bool ignoresCase = true)
     {
         (_key, Text) = (key, text);
+        _options |= ignoresCase ? RegexOptions.IgnoreCase : RegexOptions.None;
         if (!IsExpression(text))
         {
             return;
@@ -26,12 +26,12 @@ internal sealed class NamePattern
         try
         {
             // The anchors would hide unbalanced parentheses such as those of "a)(b".
-            _ = new Regex(text, Options);
+            _ = new Regex(text, _options);
             _expression = Compile($@"\A(?:{text})\z");
         }
         catch (ArgumentException invalid)
         {
-            throw new CaptureException($"{key} contains an invalid regular expression: {invalid.Message}", invalid);
+            throw new ConnectException($"{key} contains an invalid regular expression: {invalid.Message}", invalid);
         }
     }
 
@@ -61,30 +61,31 @@ internal sealed class NamePattern
         return entries;
     }
 
-    /// <exception cref="CaptureException">An expression that needs backtracking exceeds its time limit.</exception>
+    /// <exception cref="ConnectException">An expression that needs backtracking exceeds its time limit.</exception>
     public bool IsMatch(string name)
     {
         try
         {
-            return _expression?.IsMatch(name) ?? Text.Equals(name, StringComparison.OrdinalIgnoreCase);
+            return _expression?.IsMatch(name) ?? Text.Equals(
+                name, _options.HasFlag(RegexOptions.IgnoreCase) ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal);
         }
         catch (RegexMatchTimeoutException slow)
         {
-            throw new CaptureException(
+            throw new ConnectException(
                 $"The expression {Text} of {_key} takes too long to match {name}. Remove its lookarounds and backreferences.", slow);
         }
     }
 
     // Matching takes linear time. Only the backtracking engine supports lookarounds and backreferences, so it gets a time limit.
-    private static Regex Compile(string expression)
+    private Regex Compile(string expression)
     {
         try
         {
-            return new Regex(expression, Options | RegexOptions.NonBacktracking);
+            return new Regex(expression, _options | RegexOptions.NonBacktracking);
         }
         catch (NotSupportedException)
         {
-            return new Regex(expression, Options, TimeSpan.FromSeconds(5));
+            return new Regex(expression, _options, TimeSpan.FromSeconds(5));
         }
     }
 }

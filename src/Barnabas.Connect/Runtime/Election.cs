@@ -1,12 +1,13 @@
+using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Consuming.Membership;
 
-namespace Barnabas.Connect.Capture.Pipeline.Kafka;
+namespace Barnabas.Connect.Runtime;
 
 /// <summary>
-/// One membership of the capture's group. The member that owns the state partition is the active instance. The election only avoids
-/// contention: the transactional ID is what prevents two writers. Thread-safe.
+/// One membership of the group of a capture or a mirror. The member that owns the state partition is the active instance. The election
+/// only avoids contention: the transactional ID is what prevents two writers. Thread-safe.
 /// </summary>
 internal sealed class Election : IRebalanceListener, IAsyncDisposable
 {
@@ -43,6 +44,19 @@ internal sealed class Election : IRebalanceListener, IAsyncDisposable
         }
 
         await _won.Task.WaitAsync(cancellationToken);
+    }
+
+    /// <summary>Returns the number of members of the group, which is 0 if no instance is running.</summary>
+    public static async Task<int> CountInstancesAsync(Admin admin, KafkaClients clients, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await admin.Groups.DescribeAsync(clients.GroupId, cancellationToken)).Members.Count;
+        }
+        catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
+        {
+            return 0;
+        }
     }
 
     public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)

@@ -1,39 +1,45 @@
 using Barnabas.Client;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Producing;
-using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Config;
 
-namespace Barnabas.Connect.Capture.Pipeline.Kafka;
+namespace Barnabas.Connect.Runtime;
 
-/// <summary>Creates the Kafka clients of a capture. The user's settings override the defaults, but not the guarantees. Immutable.</summary>
-internal sealed class KafkaClients(string name, Action<ClientOptions> configure)
+/// <summary>
+/// Creates the clients of a capture or a mirror for one cluster. The user's settings override the defaults, but not the guarantees.
+/// Immutable.
+/// </summary>
+internal sealed class KafkaClients(ConnectorKind kind, string name, Action<ClientOptions> configure)
 {
-    public KafkaClients(CaptureSettings settings, CaptureLog? log = null)
-        : this(settings.Name, options =>
+    public KafkaClients(ConnectorKind kind, string name, IReadOnlyDictionary<string, string> settings, ConnectLog? log = null)
+        : this(kind, name, options =>
         {
             options.OnWarning = log?.Warning;
-            options.SetAll(settings.Kafka.Where(setting => options.IsKnownKey(setting.Key)));
+            options.SetAll(settings.Where(setting => options.IsKnownKey(setting.Key)));
         })
     {
     }
 
+    public ConnectorKind Kind => kind;
+
     public string Name => name;
 
-    public string StateTopic => $"_capture.{name}";
+    public string StateTopic => kind.StateTopicPrefix + name;
 
     /// <summary>The ID of the group, which is also the transactional ID.</summary>
-    public string GroupId => $"capture.{name}";
+    public string GroupId => $"{kind.Noun}.{name}";
 
     public Admin CreateAdmin() => new(Configure(new AdminOptions()));
 
-    /// <summary>Creates the producer, which fences every earlier producer of the capture.</summary>
+    /// <summary>Creates the producer, which fences every earlier producer with this name.</summary>
     public ProducerCore CreateProducer()
     {
-        var options = Configure(new ProducerOptions { BufferBytes = 32 << 20, LingerMs = 20, DisposeTimeoutMs = 2000 });
+        var options = Configure(new ProducerOptions { BufferBytes = kind.BufferBytes, LingerMs = 20, DisposeTimeoutMs = 2000 });
         options.TransactionalId = GroupId;
 
-        // Records that are unsent at disposal belong to an aborted transaction, and are read from the database again.
-        return new ProducerCore(options.ToConnectionSettings() with { OnDataLoss = _ => { } }, options.ToSettings());
+        // Records that are unsent at disposal belong to an aborted transaction, and are read from the source again.
+        return new ProducerCore(
+            options.ToConnectionSettings() with { OnDataLoss = _ => { } }, options.ToSettings(), kind.AllowsAutoCreation);
     }
 
     /// <summary>Creates a producer without a transactional ID, which does not disturb the active instance.</summary>
@@ -58,6 +64,16 @@ internal sealed class KafkaClients(string name, Action<ClientOptions> configure)
         return new Consumer<string?, byte[]?>(options);
     }
 
+    /// <summary>Applies the user's settings to options that contain the defaults.</summary>
+    public T Configure<T>(T options)
+        where T : ClientOptions
+    {
+        options.ClientId = GroupId;
+        configure(options);
+        options.OnWarning ??= _ => { };
+        return options;
+    }
+
     private ConsumerOptions ConfigureConsumer()
     {
         var options = Configure(new ConsumerOptions
@@ -69,15 +85,6 @@ internal sealed class KafkaClients(string name, Action<ClientOptions> configure)
         options.EnableAutoCommit = false;
         options.IsolationLevel = ConsumerIsolationLevel.ReadCommitted;
         options.OffsetReset = OffsetReset.Earliest;
-        return options;
-    }
-
-    private T Configure<T>(T options)
-        where T : ClientOptions
-    {
-        options.ClientId = GroupId;
-        configure(options);
-        options.OnWarning ??= _ => { };
         return options;
     }
 }

@@ -1,12 +1,10 @@
 using Barnabas.Client;
 
-namespace Barnabas.Connect.Capture.Config;
+namespace Barnabas.Connect.Config;
 
-/// <summary>Validates the <c>kafka.*</c> settings, so that a mistake is reported before the capture starts. Stateless.</summary>
+/// <summary>Validates the client settings in a file, so that a mistake is reported before any client starts. Stateless.</summary>
 internal static class KafkaSettings
 {
-    public const string Prefix = "kafka.";
-
     /// <summary>The defaults of the group, with which a standby takes over about 11 seconds after the active instance has died.</summary>
     public const int SessionTimeoutMs = 10_000, HeartbeatMs = 1000;
 
@@ -17,19 +15,19 @@ internal static class KafkaSettings
         "isolation.level", "enable.auto.commit", "auto.offset.reset", "partitioner", "partitioner.class",
     ];
 
-    /// <summary>Returns the settings without their prefix.</summary>
-    /// <exception cref="Sources.CaptureException">A key is unknown or reserved, or a value is invalid.</exception>
-    public static Dictionary<string, string> Read(SettingValues values, IEnumerable<string> keys)
+    /// <summary>Returns the settings that have a prefix such as <c>kafka.</c>, without that prefix.</summary>
+    /// <exception cref="ConnectException">A key is unknown or reserved, or a value is invalid.</exception>
+    public static Dictionary<string, string> Read(ConnectorKind kind, string prefix, SettingValues values)
     {
         Dictionary<string, string> settings = new() { ["bootstrap.servers"] = "localhost:9092" };
-        var producer = new ProducerOptions { TransactionalId = "capture", BootstrapServers = settings["bootstrap.servers"] };
-        var consumer = new ConsumerOptions { GroupId = "capture", SessionTimeoutMs = SessionTimeoutMs, HeartbeatIntervalMs = HeartbeatMs };
-        foreach (var key in keys.Where(key => key.StartsWith(Prefix, StringComparison.Ordinal)))
+        var producer = new ProducerOptions { TransactionalId = kind.Noun, BootstrapServers = settings["bootstrap.servers"] };
+        var consumer = new ConsumerOptions { GroupId = kind.Noun, SessionTimeoutMs = SessionTimeoutMs, HeartbeatIntervalMs = HeartbeatMs };
+        foreach (var key in values.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)))
         {
-            var name = key[Prefix.Length..];
+            var name = key[prefix.Length..];
             if (Reserved.Contains(name))
             {
-                throw values.Invalid(key, "the capture controls this setting; remove it");
+                throw values.Invalid(key, $"the {kind.Noun} controls this setting; remove it");
             }
 
             ClientOptions options = producer.IsKnownKey(name) ? producer
@@ -43,7 +41,7 @@ internal static class KafkaSettings
             });
         }
 
-        values.Convert($"{Prefix}*", () => (producer.ToConnectionSettings(), producer.ToSettings(), consumer.ToSettings()));
+        values.Convert($"{prefix}*", () => (producer.ToConnectionSettings(), producer.ToSettings(), consumer.ToSettings()));
         return settings;
     }
 }

@@ -1,4 +1,4 @@
-namespace Barnabas.Connect.Capture.Pipeline;
+namespace Barnabas.Connect.Runtime;
 
 /// <summary>Wakes one waiting task. Signals that arrive before the task runs are merged. Thread-safe.</summary>
 internal sealed class Signal

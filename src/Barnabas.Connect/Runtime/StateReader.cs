@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using Barnabas.Client;
-using Barnabas.Connect.Capture.Pipeline.Kafka;
 
-namespace Barnabas.Connect.Capture.Pipeline.State;
+namespace Barnabas.Connect.Runtime;
 
 /// <summary>Follows the committed entries of the state topic. Thread-safe.</summary>
 internal sealed class StateReader : IAsyncDisposable
@@ -21,7 +20,7 @@ internal sealed class StateReader : IAsyncDisposable
         _following = FollowAsync();
     }
 
-    /// <summary>Returns the snapshot requests that no commit has removed yet.</summary>
+    /// <summary>Returns the requests that no commit has removed yet.</summary>
     /// <exception cref="BarnabasException">The topic can no longer be read.</exception>
     public KeyValuePair<string, byte[]>[] GetRequests()
     {
@@ -31,13 +30,13 @@ internal sealed class StateReader : IAsyncDisposable
 
     /// <summary>
     /// Reads up to the high watermark, and so waits for the outcome of every transaction that has written to the topic. The last stable
-    /// offset would miss a commit whose marker is still on its way, and the capture would then publish that commit's records again.
+    /// offset would miss a commit whose marker is still on its way, and that commit's records would then be published again.
     /// </summary>
-    public async Task<StoredState> ReadAllAsync(Admin admin, CancellationToken cancellationToken) =>
+    public async Task<Dictionary<string, byte[]>> ReadAllAsync(Admin admin, CancellationToken cancellationToken) =>
         await ReadToAsync((await admin.Topics.GetEndOffsetsAsync([_partition], cancellationToken))[_partition], cancellationToken);
 
     /// <summary>Reads up to the last stable offset, so that the open transaction of a dead instance does not block the caller.</summary>
-    public async Task<StoredState> ReadStableAsync(CancellationToken cancellationToken) =>
+    public async Task<Dictionary<string, byte[]>> ReadStableAsync(CancellationToken cancellationToken) =>
         await ReadToAsync(await _consumer.GetEndOffsetAsync(_partition, cancellationToken), cancellationToken);
 
     public async ValueTask DisposeAsync()
@@ -46,7 +45,7 @@ internal sealed class StateReader : IAsyncDisposable
         await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task<StoredState> ReadToAsync(long end, CancellationToken cancellationToken)
+    private async Task<Dictionary<string, byte[]>> ReadToAsync(long end, CancellationToken cancellationToken)
     {
         // The position also passes markers and aborted records, for which the consumer delivers nothing.
         while (end > (_consumer.GetPosition(_partition) ?? 0))
@@ -55,7 +54,7 @@ internal sealed class StateReader : IAsyncDisposable
             await Task.Delay(5, cancellationToken);
         }
 
-        return new StoredState(_entries.ToArray().ToDictionary());
+        return _entries.ToArray().ToDictionary();
     }
 
     private void ThrowIfFailed()
@@ -71,7 +70,7 @@ internal sealed class StateReader : IAsyncDisposable
         await foreach (var record in _consumer.ReadAsync())
         {
             var key = record.Key ?? "";
-            var entries = key.StartsWith(StateRecords.RequestPrefix, StringComparison.Ordinal) ? _requests : _entries;
+            var entries = key.StartsWith(StateTopic.RequestPrefix, StringComparison.Ordinal) ? _requests : _entries;
             if (record.Value is null)
             {
                 entries.TryRemove(key, out _);
