@@ -38,5 +38,6 @@ export const screens = {
   schedules: open('schedules'),
   schedule: open('schedule?topic=orders.reminders'),
   captures: open('captures'),
+  mirrors: open('mirrors'),
   missing: open('topic?topic=ordres'),
 };

@@ -57,8 +57,10 @@ internal sealed class ClientSettings
             [.. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim()))];
         if (file is not null)
         {
-            _entries = ResolvePlaceholders(PropertiesFile.Read(file is "" ? throw new ArgumentException(
-                $"the value of {ConnectionOptions.FileOption} is empty; name a properties file") : file));
+            var written = PropertiesFile.Read(file is "" ? throw new ArgumentException(
+                $"the value of {ConnectionOptions.FileOption} is empty; name a properties file") : file);
+            _entries = ResolvePlaceholders(written);
+            UnresolvedEntries = _entries == written ? null : written;
         }
 
         var unknown = _entries.FindAll(entry => !IsKnown(entry.Key));
@@ -91,6 +93,9 @@ internal sealed class ClientSettings
     /// </summary>
     public int DefaultConnectTimeoutMs => Find("security.protocol")?.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) == true
         ? 20_000 : 4_000;
+
+    /// <summary>The entries of a file with <c>config.providers</c>, with their placeholders. Null for any other file.</summary>
+    public IReadOnlyList<PropertyEntry>? UnresolvedEntries { get; }
 
     /// <summary>The keys that the command line sets.</summary>
     public IEnumerable<string> ArgumentKeys => _arguments.Select(argument => argument.Key);

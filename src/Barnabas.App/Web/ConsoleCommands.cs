@@ -2,6 +2,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Capture;
 using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Commands.Doctor;
+using Barnabas.App.Commands.Mirroring;
 using Barnabas.App.Commands.Schedules;
 using Barnabas.App.Commands.Security;
 using Barnabas.App.Output;
@@ -60,6 +61,7 @@ internal sealed class ConsoleCommands : IConsoleCommands
             ("quota list", _) => await QuotaCommands.ListAsync(admin, default, token),
             ("schedule list", _) => await ScheduleCommands.ListTopicsAsync(admin, token),
             ("capture status", _) => CaptureStatusPrinter.CreateDetails(await DescribeCapturesAsync(admin, configure, token)),
+            ("mirror status", _) => MirrorStatusCommands.CreateDetails(await MirrorStatusCommands.DescribeAllAsync(admin, token)),
             _ => throw new InvalidOperationException($"'{command.Name}' has no JSON output for the console"),
         };
 

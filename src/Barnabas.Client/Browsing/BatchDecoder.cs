@@ -57,8 +57,9 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
 
     public void Dispose() => _decompressed.Dispose();
 
-    // Returns the offset after the record at which the visitor stopped, or null if it did not stop.
-    private long? ReadBatch(in RecordBatchHeader header, ReadOnlySpan<byte> batch, OffsetRange range, RecordVisitor visit)
+    /// <summary>Visits the records of one batch. Returns the offset after the record at which the visitor stopped, or null.</summary>
+    /// <exception cref="MalformedException">The batch cannot be read.</exception>
+    public long? ReadBatch(in RecordBatchHeader header, ReadOnlySpan<byte> batch, OffsetRange range, RecordVisitor visit)
     {
         if (BatchStamp.ComputeCrc(batch) != header.Crc)
         {

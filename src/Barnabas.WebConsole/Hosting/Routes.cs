@@ -60,6 +60,7 @@ internal static class Routes
         "schedules" => new(Section.Schedules, SchedulePages.CreateListAsync, _ => new("schedule list")),
         "schedule" => new(Section.Schedules, SchedulePages.CreateRecordsAsync),
         "captures" => new(Section.Captures, CapturesPage.CreateAsync, _ => new("capture status")),
+        "mirrors" => new(Section.Mirrors, MirrorsPage.CreateAsync, _ => new("mirror status")),
         _ => null,
     };
 

@@ -11,13 +11,15 @@ internal static class TopicListPage
     public static async Task<Page> CreateAsync(Visit visit)
     {
         var (topicsTask, summaryTask, dirsTask) = (visit.RequireTopicsAsync(), visit.ReadSummaryAsync(), visit.ReadLogDirsAsync());
-        await Task.WhenAll(topicsTask, summaryTask, dirsTask);
+        var marksTask = ReadMarksAsync();
+        await Task.WhenAll(topicsTask, summaryTask, dirsTask, marksTask);
         var (summary, sizes) = (summaryTask.Result, new PartitionSizes(dirsTask.Result));
         var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
         var topics = topicsTask.Result.Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
         var listing = new Listing<TopicInfo>(
             visit, "topics", topics, topic => topic.Name,
-            new("Topic", topic => Links.Topic(topic.Name), topic => topic.Name),
+            new("Topic", topic => Links.Topic(topic.Name) with { Detail = marksTask.Result.GetValueOrDefault(topic.Name) },
+                topic => topic.Name),
             new("ISR", topic => StateCells.Replication(topic.Partitions), topic => -StateCells.CountUnhealthy(topic.Partitions)),
             new(Column.Number("Partitions"), topic => Figures.Count(topic.Partitions.Count), topic => topic.Partitions.Count),
             new(Column.Number("Replicas"), topic => Figures.Count(CountReplicas(topic)), topic => CountReplicas(topic)),
@@ -42,6 +44,8 @@ internal static class TopicListPage
         {
             Badges = [Cell.Badge(Figures.Count(topics.Count)!)], Actions = [Link.Change("Create topic", "create-topic", Tone.Accent)],
         };
+
+        async Task<Dictionary<string, string>> ReadMarksAsync() => await MirrorsPage.ReadMarksAsync(visit, await topicsTask);
 
         TopicRates? GetRates(TopicInfo topic) => summary!.GetRates(topic.Name, topic.Partitions.Select(each => each.Leader).OfType<int>());
 

@@ -15,13 +15,20 @@ internal static class TopicPages
             ("topic-acls", "ACLs")];
 
     /// <summary>Creates a tab with the heading of the topic.</summary>
-    public static Page Create(TopicInfo topic, string tab, IReadOnlyList<Block?> blocks, params Link[] actions) => new(topic.Name, blocks)
+    public static async Task<Page> CreateAsync(
+        Visit visit, TopicInfo topic, string tab, IReadOnlyList<Block?> blocks, params Link[] actions)
     {
-        Parent = new("Topics", "topics"),
-        Badges = [StateCells.Replication(topic.Partitions), Cell.Muted(Plural.Format(topic.Partitions.Count, "partition"))],
-        Tabs = [.. Tabs.Select(each => new Link(each.Label, Links.To(each.Page, ("topic", topic.Name))) { IsCurrent = each.Page == tab })],
-        Actions = [.. actions, Link.Change("Produce", Links.To("produce", ("topic", topic.Name)), Tone.Accent)],
-    };
+        var mark = (await MirrorsPage.ReadMarksAsync(visit, [topic])).GetValueOrDefault(topic.Name);
+        Cell[] badges = [StateCells.Replication(topic.Partitions), Cell.Muted(Plural.Format(topic.Partitions.Count, "partition"))];
+        return new Page(topic.Name, blocks)
+        {
+            Parent = new("Topics", "topics"), Badges = mark is null ? badges : [Cell.Badge(mark, Tone.Accent), .. badges],
+            Tabs = [.. Tabs.Select(each => new Link(each.Label, GetUrl(each.Page)) { IsCurrent = each.Page == tab })],
+            Actions = mark is null ? [.. actions, Link.Change("Produce", GetUrl("produce"), Tone.Accent)] : actions,
+        };
+
+        string GetUrl(string page) => Links.To(page, ("topic", topic.Name));
+    }
 
     public static async Task<Page> CreatePartitionsAsync(Visit visit)
     {
@@ -50,8 +57,8 @@ internal static class TopicPages
             new("Offsets", Figures.Count(logs.Count == topic.Partitions.Count ? logs.Values.Sum(log => log.Length) : null), "in the log"),
             new("Partitions", Figures.Count(topic.Partitions.Count)),
             new("Replication factor", Figures.Count(topic.Partitions.Max(each => (int?)each.Replicas.Count))));
-        return Create(
-            topic, "topic", [tiles, await charts, listing.ToGrid(new("topics", "The topic has no partition yet."))],
+        return await CreateAsync(
+            visit, topic, "topic", [tiles, await charts, listing.ToGrid(new("topics", "The topic has no partition yet."))],
             Link.Change("Add partitions", Links.To("add-partitions", ("topic", topic.Name))),
             Link.Change("Delete records", Links.To("purge-topic", ("topic", topic.Name)), Tone.Danger),
             Link.Change("Delete topic", Links.To("delete-topic", ("topic", topic.Name)), Tone.Danger))
@@ -76,7 +83,7 @@ internal static class TopicPages
             backlogs[id] = backlog with { Partitions = [.. backlog.Partitions.Where(each => each.Partition.Topic == topic.Name)] };
         }
 
-        return Create(topic, "topic-groups",
+        return await CreateAsync(visit, topic, "topic-groups",
         [
             listing.ToGrid(new EmptyState("groups", "No group that you may describe has committed an offset for this topic.")
             {
@@ -91,7 +98,7 @@ internal static class TopicPages
         var grid = await ConfigGrid.CreateAsync(
             visit, ConfigResource.Topic(topic.Name), $"topic:{topic.Name}",
             key => Links.To("set-topic-config", ("topic", topic.Name), ("key", key)));
-        return Create(topic, "topic-config", [grid]) with { RefreshSeconds = 0 };
+        return await CreateAsync(visit, topic, "topic-config", [grid]) with { RefreshSeconds = 0 };
     }
 
     public static async Task<Page> CreateAclsAsync(Visit visit)
@@ -99,6 +106,7 @@ internal static class TopicPages
         var topic = await visit.RequireTopicAsync();
         var acls = await SecurityPages.ListAclsAsync(visit, acl => acl.Resource == AclResource.Topic
             && (acl.IsPrefix ? topic.Name.StartsWith(acl.Name, StringComparison.Ordinal) : acl.Name == topic.Name || acl.Name == "*"));
-        return Create(topic, "topic-acls", [acls], Link.Change("Add ACL", Links.To("add-acl", ("resource", $"topic:{topic.Name}"))));
+        return await CreateAsync(
+            visit, topic, "topic-acls", [acls], Link.Change("Add ACL", Links.To("add-acl", ("resource", $"topic:{topic.Name}"))));
     }
 }

@@ -34,13 +34,13 @@ internal static class BrowserPage
         try
         {
             var query = new RecordQuery(visit, topic);
-            return TopicPages.Create(
-                topic, "records", [form, new RecordTable(visit.LinkTo(isLive ? "tail" : "search", ("live", null)), isLive)])
+            return await TopicPages.CreateAsync(
+                visit, topic, "records", [form, new RecordTable(visit.LinkTo(isLive ? "tail" : "search", ("live", null)), isLive)])
                 with { RefreshSeconds = 0, Command = FormatCommand(visit, query, topic.Name, isLive) };
         }
         catch (ArgumentException error)
         {
-            return TopicPages.Create(topic, "records", [form, new Notice(Tone.Danger, "Cannot search", error.Message)])
+            return await TopicPages.CreateAsync(visit, topic, "records", [form, new Notice(Tone.Danger, "Cannot search", error.Message)])
                 with { RefreshSeconds = 0, Status = StatusCodes.Status400BadRequest };
         }
     }

@@ -11,6 +11,7 @@ public enum Section
     Security,
     Schedules,
     Captures,
+    Mirrors,
 }
 
 /// <summary>The meaning of a color. Text always carries the meaning too.</summary>

@@ -136,6 +136,7 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
         foreach (var url in new[]
         {
             "", "groups", "cluster", "quorum", "transactions", "broker-config?broker=1", "users", "acls", "schedules", "captures",
+            "mirrors",
         })
         {
             Assert.StartsWith("[", await GetJsonAsync(url));

@@ -169,7 +169,7 @@ public sealed class SignInTests : IAsyncLifetime
             ("broker-config?broker=1", "DescribeConfigs on the cluster"), ($"topic?topic={topic}", $"Describe on topic:{topic}"),
             ($"record?topic={topic}&partition=0&offset=0", $"Describe on topic:{topic}"),
             ($"export?topic={topic}", $"Describe on topic:{topic}"),
-            ($"group?group={group}", $"Describe on group:{group}"),
+            ($"group?group={group}", $"Describe on group:{group}"), ("mirrors", "Describe and DescribeConfigs on the cluster"),
         ];
         foreach (var (url, permission) in denied)
         {

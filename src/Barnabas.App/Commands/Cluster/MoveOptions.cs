@@ -49,7 +49,9 @@ internal sealed class MoveOptions
     public MoveLimits GetLimits(ParseResult parsed) =>
         new(parsed.GetValue(Batch) ?? DefaultBatchSize, parsed.GetValue(Throttle) is { } rate ? ParseRate(rate) : null);
 
-    private static long ParseRate(string text)
+    /// <summary>Parses the value of <c>--throttle</c> into bytes per second.</summary>
+    /// <exception cref="ArgumentException">The rate is invalid.</exception>
+    public static long ParseRate(string text)
     {
         var size = text.EndsWith("/s", StringComparison.Ordinal) ? text[..^2] : text;
         var digits = size.TakeWhile(character => char.IsAsciiDigit(character) || character == '.').Count();

@@ -15,6 +15,11 @@ internal sealed class TransactionOutcomes
     /// <summary>The last valid offset before each corrupt batch that may have been a transaction marker.</summary>
     private readonly List<long> _corruptAfterOffsets = [];
 
+    /// <summary>Takes the transaction markers of a partition, in the order of their offsets.</summary>
+    public TransactionOutcomes(IEnumerable<(long ProducerId, long Offset, bool IsCommit)> markers) =>
+        _markers = markers.GroupBy(marker => marker.ProducerId, marker => (marker.Offset, marker.IsCommit))
+            .ToDictionary(producer => producer.Key, producer => producer.ToList());
+
     /// <summary>Reads the transaction markers in the given segments.</summary>
     public TransactionOutcomes(IEnumerable<string> segments, CancellationToken cancellationToken)
     {

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Barnabas.App.Commands.Completion;
+using Barnabas.Client.Administering.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -7,5 +9,13 @@ internal static class MirrorCommands
 {
     public static Command CreateCommand() => new("mirror", "Mirror topics from another cluster, and fail over")
     {
+        MirrorCreateCommand.CreateCommand(), MirrorStatusCommands.CreateListCommand(), MirrorStatusCommands.CreateStatusCommand(),
+        MirrorControlCommands.CreatePauseCommand(), MirrorControlCommands.CreateResumeCommand(), MirrorPromoteCommand.CreateCommand(),
+        MirrorFailbackCommand.CreateCommand(), MirrorControlCommands.CreateResyncCommand(), MirrorControlCommands.CreateDeleteCommand(),
     };
+
+    /// <summary>Creates the argument that names an existing exact-mode mirror.</summary>
+    public static Argument<string> CreateNameArgument() =>
+        new Argument<string>("mirror") { Description = "The name of the mirror" }.Complete(async (admin, token) =>
+            (await new MirrorAdmin(admin).ListAsync(token).ConfigureAwait(false)).Select(mirror => mirror.Name));
 }

@@ -80,6 +80,11 @@ internal static class AuthorizationHint
         ("schedule list", _) => ["Read"],
         ("schedule cancel" or "schedule commit" or "schedule rollback", _) => ["Write", "Read"],
         ("schedule create", _) => ["Create"],
+        ("mirror list" or "mirror status", _) => ["DescribeConfigs", "Describe"],
+        ("mirror resync" or "mirror failback", "topic") => ["Delete", "AlterConfigs", "Read"],
+        ("mirror failback", "group") => ["Read"],
+        (_, "cluster" or "topic") when command.StartsWith("mirror ", StringComparison.Ordinal) && command != "mirror run" =>
+            ["AlterConfigs", "Describe"],
         ("txn abort", "cluster") => ["Alter"],
         ("cluster reassign" or "cluster rebalance" or "cluster decommission", "topic") => ["AlterConfigs", "Describe"],
         ("cluster reassign" or "cluster rebalance" or "cluster decommission" or "cluster elect", "cluster") => ["Alter", "Describe"],

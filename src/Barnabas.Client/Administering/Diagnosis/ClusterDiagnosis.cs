@@ -48,7 +48,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
         [
             () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken),
             () => CheckVersionsAsync(cluster, cancellationToken),
-            () => CheckTopicsAsync(cluster, cancellationToken),
+            () => CheckTopicsAsync(cluster, cancellationToken), () => MirrorDiagnosis.RunAsync(admin, cancellationToken),
         ];
         Func<Task<List<Finding>>>[] workloadChecks =
             [new ScheduleDiagnosis(admin, cancellationToken).RunAsync, () => CheckGroupsAsync(cancellationToken)];

@@ -108,6 +108,33 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         return await new BacklogQuery(calls, deadline).FindCommitsAsync(topic, brokers).ConfigureAwait(false);
     }
 
+    /// <summary>Sends a request to every broker, and returns the responses by broker ID.</summary>
+    public async Task<(SortedDictionary<int, DescribeStatisticsResponse> Responses, Coverage Coverage)> SendToAllAsync(
+        DescribeStatisticsRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken);
+        var brokers = await GetBrokerIdsAsync(deadline).ConfigureAwait(false);
+        var results = await Task.WhenAll(brokers.Select(id => SendAsync(id, request, deadline))).ConfigureAwait(false);
+        var responses = new SortedDictionary<int, DescribeStatisticsResponse>();
+        var missing = new List<MissingNode>();
+        foreach (var (id, (response, failure)) in brokers.Zip(results))
+        {
+            if (failure is null)
+            {
+                responses[id] = response!;
+            }
+            else
+            {
+                missing.Add(failure);
+            }
+        }
+
+        // Metadata responses omit fenced brokers.
+        missing.AddRange(responses.Values.SelectMany(response => response.Brokers).Except(brokers)
+            .Select(id => new MissingNode(id, UnknownReason.NoResponse, $"broker {id} is fenced")));
+        return (responses, new Coverage([.. responses.Keys], [.. missing.OrderBy(node => node.NodeId)]));
+    }
+
     private static NodeHistory CreateNodeHistory(Func<NodeSeries, double[]> get) => new(
         new TrafficHistory(get(NodeSeries.RecordsIn), get(NodeSeries.BytesIn), get(NodeSeries.BytesOut)), get(NodeSeries.ProduceP50Ms),
         get(NodeSeries.ProduceP99Ms), get(NodeSeries.FetchP50Ms), get(NodeSeries.FetchP99Ms), get(NodeSeries.DiskBytes),
@@ -135,32 +162,6 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         };
         var (responses, coverage) = await SendToAllAsync(request, timeout, cancellationToken).ConfigureAwait(false);
         return new HistoryResponses(grid, responses, coverage);
-    }
-
-    private async Task<(SortedDictionary<int, DescribeStatisticsResponse> Responses, Coverage Coverage)> SendToAllAsync(
-        DescribeStatisticsRequest request, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken);
-        var brokers = await GetBrokerIdsAsync(deadline).ConfigureAwait(false);
-        var results = await Task.WhenAll(brokers.Select(id => SendAsync(id, request, deadline))).ConfigureAwait(false);
-        var responses = new SortedDictionary<int, DescribeStatisticsResponse>();
-        var missing = new List<MissingNode>();
-        foreach (var (id, (response, failure)) in brokers.Zip(results))
-        {
-            if (failure is null)
-            {
-                responses[id] = response!;
-            }
-            else
-            {
-                missing.Add(failure);
-            }
-        }
-
-        // Metadata responses omit fenced brokers.
-        missing.AddRange(responses.Values.SelectMany(response => response.Brokers).Except(brokers)
-            .Select(id => new MissingNode(id, UnknownReason.NoResponse, $"broker {id} is fenced")));
-        return (responses, new Coverage([.. responses.Keys], [.. missing.OrderBy(node => node.NodeId)]));
     }
 
     // If the broker that receives the Metadata request hangs, the other brokers must still have time to respond.

@@ -1,0 +1,129 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.App.Commands.Mirroring;
+
+/// <summary><c>barnabas mirror pause</c>, <c>resume</c>, <c>resync</c> and <c>delete</c>. Stateless.</summary>
+internal static class MirrorControlCommands
+{
+    public static Command CreatePauseCommand()
+    {
+        var name = MirrorCommands.CreateNameArgument();
+        const string Description = "Stop fetching and synchronizing. The topics stay read-only";
+        return AdminCommand.Create("pause", Description, [name], async (admin, parsed, token) =>
+        {
+            var mirrors = new MirrorAdmin(admin);
+            var mirror = await mirrors.FindAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
+            await mirrors.SetAsync(mirror.Name, MirrorKeys.Paused, "true", token).ConfigureAwait(false);
+            await mirrors.WaitUntilStoppedAsync(mirror.Name, token).ConfigureAwait(false);
+            Console.Error.WriteLine($"paused mirror {mirror.Name}; resume it before the source's retention deletes unmirrored records");
+        });
+    }
+
+    public static Command CreateResumeCommand()
+    {
+        var name = MirrorCommands.CreateNameArgument();
+        const string Description = "Continue a paused mirror, and retry its failed topics";
+        return AdminCommand.Create("resume", Description, [name], async (admin, parsed, token) =>
+        {
+            var mirrors = new MirrorAdmin(admin);
+            var mirror = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
+            PlanOutput.Reject(mirror.Topics.Select(FindFailbackProblem));
+            var failed = mirror.Topics.Where(topic => topic.Settings.State == MirrorState.Failed).Select(topic => topic.Name).ToList();
+            await mirrors.SetStateAsync(failed, MirrorState.Mirroring, _ => [], token).ConfigureAwait(false);
+            await mirrors.SetAsync(mirror.Name, MirrorKeys.Paused, null, token).ConfigureAwait(false);
+            Console.Error.WriteLine($"resumed mirror {mirror.Name}"
+                + (failed.Count == 0 ? "" : $"; it retries {Wording.List(failed)}, which fails again if the cause persists"));
+        });
+    }
+
+    public static Command CreateResyncCommand()
+    {
+        var (name, execute) = (MirrorCommands.CreateNameArgument(), AdminCommand.CreateExecuteOption());
+        var topic = new Argument<string>("topic") { Description = "The mirror topic" }.CompleteTopics();
+        const string Description = "Delete the local copy of a topic, and mirror it again from the start";
+        return AdminCommand.Create("resync", Description, [name, topic, execute], async (admin, parsed, token) =>
+        {
+            var mirrors = new MirrorAdmin(admin);
+            var mirror = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
+            var copy = FindTopic(mirror, parsed.GetValue(topic)!);
+            PlanOutput.Reject(FindResyncProblem(mirror, copy));
+            var plan = new Table("topic", "state", "offsets to delete", "note");
+            long? length = copy.IsReported ? copy.Partitions.Sum(each => each.LogEndOffset - each.LogStartOffset) : null;
+            plan.Add(copy.Name, mirror.GetState(copy), length, copy.Problem);
+            if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
+            {
+                await ResyncAsync(admin, mirror, copy, token).ConfigureAwait(false);
+                Console.Error.WriteLine($"deleted the copy of {copy.Name}; mirror {mirror.Name} copies it again");
+            }
+        });
+    }
+
+    public static Command CreateDeleteCommand()
+    {
+        var (name, execute) = (MirrorCommands.CreateNameArgument(), AdminCommand.CreateExecuteOption());
+        const string Description = "Delete a mirror whose topics are all promoted or deleted. The topics are kept";
+        return AdminCommand.Create("delete", Description, [name, execute], async (admin, parsed, token) =>
+        {
+            var mirrors = new MirrorAdmin(admin);
+            var mirror = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
+            var active = mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).Select(topic => topic.Name).ToList();
+            PlanOutput.Reject(active.Count == 0 ? null
+                : $"mirror {mirror.Name} still has {Wording.List(active)}; promote them, or pause the mirror and delete them");
+            var plan = new Table("mirror", "source", "promoted topics to keep");
+            plan.Add(mirror.Name, mirror.Definition.Source, mirror.Topics.Count);
+            if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
+            {
+                await mirrors.SetAsync(mirror.Name, mirror.Definition.Keys.ToDictionary(pair => pair.Key, string? (_) => null), token)
+                    .ConfigureAwait(false);
+                Console.Error.WriteLine($"deleted mirror {mirror.Name}");
+            }
+        });
+    }
+
+    private static MirrorTopic FindTopic(MirrorStatus mirror, string name) =>
+        mirror.Topics.FirstOrDefault(topic => topic.Name == name)
+            ?? throw new ArgumentException($"mirror {mirror.Name} has no topic '{name}'"
+            + (NearestName.Find(name, mirror.Topics.Select(topic => topic.Name)) is { } nearest ? $"; did you mean '{nearest}'?" : ""));
+
+    // Such a topic may have records that are not saved yet.
+    private static string? FindFailbackProblem(MirrorTopic topic) => topic.Settings.State != MirrorState.Paused ? null
+        : $"the failback of topic {topic.Name} is not complete; run 'barnabas mirror failback' again";
+
+    // The local topic is the only copy unless the source has one too.
+    private static string? FindResyncProblem(MirrorStatus mirror, MirrorTopic topic) =>
+        topic.State is MirrorState.Promoting or MirrorState.Promoted
+            ? $"topic {topic.Name} is {mirror.GetState(topic)}, so it may have records that the source lacks"
+        : FindFailbackProblem(topic) is { } problem ? problem
+        : mirror.Definition.IsPaused ? $"the mirror is paused; run 'barnabas mirror resume {mirror.Name}' first"
+        : mirror.Synchronizer is not { SourceClusterId.Length: > 0 } source
+            ? "the brokers have no contact with the source, so this may be the only copy; 'barnabas mirror status' shows why"
+        : !source.SourceTopics.Contains(topic.Name)
+            ? $"the source has no topic {topic.Name} that the mirror selects, so this may be the only copy; promote it with --force, or "
+                + "delete it with 'barnabas topic delete'"
+        : null;
+
+    private static async Task ResyncAsync(Admin admin, MirrorStatus mirror, MirrorTopic copy, CancellationToken token)
+    {
+        var mirrors = new MirrorAdmin(admin);
+        if (mirror.Synchronizer!.SourceClusterId is var clusterId && clusterId != mirror.Definition.SourceClusterId)
+        {
+            await mirrors.SetAsync(mirror.Name, MirrorKeys.ClusterId, clusterId, token).ConfigureAwait(false);
+        }
+
+        await admin.Topics.DeleteAsync(copy.Name, token).ConfigureAwait(false);
+        using var display = new WaitDisplay();
+        await mirrors.WaitAsync(
+            mirror.Name,
+            status => status.Topics.Any(topic => topic.Name == copy.Name && topic.Info.Id != copy.Info.Id && topic.IsReported) ? null
+                : status.Error ?? MirrorAdmin.BrokersAreWorking,
+            display.Show, token).ConfigureAwait(false);
+    }
+}

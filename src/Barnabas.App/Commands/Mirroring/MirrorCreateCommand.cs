@@ -1,0 +1,187 @@
+using System.CommandLine;
+using System.Globalization;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Cluster;
+using Barnabas.App.Output;
+using Barnabas.Base;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.App.Commands.Mirroring;
+
+/// <summary><c>barnabas mirror create</c>: checks a source, and stores a mirror of it. Immutable.</summary>
+internal sealed class MirrorCreateCommand
+{
+    /// <summary>How long the brokers may report an error, and how long they may report nothing, before the command ends.</summary>
+    private const int ErrorPatienceMs = 15_000, PatienceMs = 60_000;
+
+    private readonly Argument<string> _name = new("mirror") { Description = "The name of the mirror, such as dr" };
+    private readonly SourceOptions _source = new("The bootstrap servers of the source: Barnabas, or Apache Kafka 3.1 or later");
+
+    private readonly Option<string> _topics = new("--topics")
+    {
+        Description = "The topics, as regular expressions for whole names, separated by commas", HelpName = MirrorPatterns.HelpName,
+        Required = true,
+    };
+
+    private readonly Option<string?> _exclude = new("--exclude") { Description = "The topics to omit", HelpName = MirrorPatterns.HelpName };
+
+    private readonly Option<string?> _groups = new("--groups")
+    {
+        Description = "The groups whose offsets are synchronized, or '' for none. Default: all", HelpName = MirrorPatterns.HelpName,
+    };
+
+    private readonly Option<bool> _acls = new("--acls") { Description = "Copy the ACLs of the mirrored topics and groups" };
+
+    private readonly Option<bool> _ownRetention = new("--own-retention")
+    {
+        Description = "Apply this cluster's retention settings, and keep records that the source deletes",
+    };
+
+    private readonly Option<string?> _throttle = new("--throttle")
+    {
+        Description = "The bytes per second at which each broker fetches, such as 50MB. Default: no limit", HelpName = "RATE",
+    };
+
+    private readonly Option<bool> _allowEmpty = new("--allow-empty") { Description = "Create the mirror although no topic matches yet" };
+
+    private readonly Option<bool> _replace = new("--replace")
+    {
+        Description = "Replace all settings of an existing mirror with these, for example to change its password. Its topics are kept",
+    };
+
+    public static Command CreateCommand()
+    {
+        var command = new MirrorCreateCommand();
+        return AdminCommand.Create(
+            "create", "Mirror topics of another cluster into this one, with the same offsets", command.GetSymbols(), command.RunAsync);
+    }
+
+    private static async Task<string?> FindAclProblemAsync(Admin admin, string cluster, CancellationToken token)
+    {
+        try
+        {
+            await admin.Acls.ListAsync(token).ConfigureAwait(false);
+            return null;
+        }
+        catch (BarnabasException error) when (error.Error is ErrorCode.SecurityDisabled or ErrorCode.ClusterAuthorizationFailed)
+        {
+            return error.Error == ErrorCode.SecurityDisabled ? $"--acls needs an authorizer in the {cluster}, which has none"
+                : $"--acls needs Describe on the cluster, which the principal of the {cluster} lacks";
+        }
+    }
+
+    private static string DescribeUnmatched(string pattern, MirrorSource source) => $"no topic of the source matches '{pattern}'"
+        + (pattern is [.., not '.', '*'] ? $"; did you mean '{pattern[..^1]}.*'?"
+            : NearestName.Find(pattern, source.Topics.Select(topic => topic.Name)) is { } nearest ? $"; did you mean '{nearest}'?"
+            : ", or its principal lacks Read on them");
+
+    // The brokers may be unable to reach a source that this host reaches.
+    private static async Task WaitForFirstFetchAsync(MirrorAdmin mirrors, string name, List<string> topics, CancellationToken token)
+    {
+        var startMs = Environment.TickCount64;
+        string? error = null;
+        using var display = new WaitDisplay();
+        await mirrors.WaitAsync(name, status =>
+        {
+            var elapsedMs = Environment.TickCount64 - startMs;
+            var active = status.Topics.Where(topic => topic.State == MirrorState.Mirroring).ToList();
+            error = status.Error ?? active.Select(topic => topic.Problem).FirstOrDefault(problem => problem is not null);
+            var isRunning = error is null && status.Synchronizer?.SyncAgeMs >= 0 && active.TrueForAll(topic => topic.SourceAgeMs >= 0)
+                && !topics.Except(status.Topics.Select(topic => topic.Name)).Any();
+            error ??= status.GetLines().Find(line => line.State == MirrorStatusLine.Skipped && topics.Contains(line.Topic!))?.Note;
+            return isRunning || status.Definition.IsPaused || elapsedMs > (error is null ? PatienceMs : ErrorPatienceMs) ? null
+                : error ?? MirrorAdmin.BrokersAreWorking;
+        }, display.Show, token).ConfigureAwait(false);
+        if (error is not null)
+        {
+            throw new IOException($"mirror {name} is stored, but the brokers report: {error.TrimEnd('.')}. They retry; "
+                + "to correct a setting, repeat this command with --replace");
+        }
+    }
+
+    private Symbol[] GetSymbols() =>
+        [_name, _source.From, _source.Config, _topics, _exclude, _groups, _acls, _ownRetention, _throttle, _allowEmpty, _replace];
+
+    private async Task RunAsync(Admin admin, ParseResult parsed, CancellationToken token)
+    {
+        var name = parsed.GetValue(_name)!;
+        var keys = MirrorKeys.IsValidName(name) ? ReadKeys(parsed) : throw new ArgumentException(
+            $"'{name}' is not a name for a mirror; use up to {MirrorKeys.MaxNameLength} letters, digits, hyphens and underscores");
+        var mirrors = new MirrorAdmin(admin);
+        PlanOutput.Reject(await mirrors.FindUnsupportedAsync(token).ConfigureAwait(false));
+        var existing = (await mirrors.ListAsync(token).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
+        PlanOutput.Reject(
+            existing is null || parsed.GetValue(_replace) ? null : $"mirror {name} already exists; add --replace to change it");
+
+        var connection = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
+        await using var _ = connection.ConfigureAwait(false);
+        var topics = await CheckAsync(admin, connection, existing, parsed, token).ConfigureAwait(false);
+        keys[MirrorKeys.ClusterId] = existing?.SourceClusterId ?? connection.Source.ClusterId;
+        await mirrors.SetAsync(name, keys.Concat(connection.Keys).ToDictionary(), token).ConfigureAwait(false);
+        await WaitForFirstFetchAsync(mirrors, name, topics, token).ConfigureAwait(false);
+        Console.Error.WriteLine($"{(existing is null ? "created" : "changed")} mirror {name} of {Wording.Count(topics.Count, "topic")}");
+    }
+
+    private Dictionary<string, string?> ReadKeys(ParseResult parsed)
+    {
+        foreach (var option in new Option[] { _topics, _exclude, _groups })
+        {
+            MirrorPatterns.Parse(option.Name, parsed.GetValue<string?>(option.Name) ?? "");
+        }
+
+        return new()
+        {
+            [MirrorKeys.Topics] = parsed.GetValue(_topics) is var topics && MirrorPatterns.Split(topics!).Length > 0 ? topics
+                : throw new ArgumentException($"the value of {_topics.Name} is empty; '.*' selects all topics"),
+            [MirrorKeys.Exclude] = parsed.GetValue(_exclude), [MirrorKeys.Groups] = parsed.GetValue(_groups),
+            [MirrorKeys.Acls] = parsed.GetValue(_acls) ? "true" : null,
+            [MirrorKeys.OwnRetention] = parsed.GetValue(_ownRetention) ? "true" : null,
+            [MirrorKeys.MaxBytesPerSecond] =
+                parsed.GetValue(_throttle) is { } rate ? MoveOptions.ParseRate(rate).ToString(CultureInfo.InvariantCulture) : null,
+        };
+    }
+
+    // Returns the topics that the mirror will have.
+    private async Task<List<string>> CheckAsync(
+        Admin admin, SourceConnection connection, MirrorDefinition? existing, ParseResult parsed, CancellationToken token)
+    {
+        var (source, patterns) = (connection.Source, parsed.GetValue(_topics)!);
+        var (includes, excludes) = (MirrorPatterns.CreateMatcher(patterns), MirrorPatterns.CreateMatcher(parsed.GetValue(_exclude) ?? ""));
+        var topics = source.Topics.Select(topic => topic.Name).Where(topic => includes(topic) && !excludes(topic)).ToList();
+        var unmatched = MirrorPatterns.Split(patterns)
+            .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(MirrorPatterns.CreateMatcher(pattern).Invoke))
+            .Select(pattern => DescribeUnmatched(pattern, source)).ToList();
+        PlanOutput.Reject(source.FindProblems((await admin.Cluster.DescribeBrokersAsync(token).ConfigureAwait(false)).Id, topics));
+
+        var local = (await admin.Topics.ListAsync(token).ConfigureAwait(false)).IntersectBy(topics, topic => topic.Name).ToList();
+        var own = (await new MirrorAdmin(admin).FindTopicsAsync(local, token).ConfigureAwait(false))
+            .Where(topic => topic.Settings.Mirror == existing?.Name).Select(topic => topic.Info);
+        var (taken, copiesAcls) = (local.Except(own).Select(topic => topic.Name).ToList(), parsed.GetValue(_acls));
+        PlanOutput.Reject(
+            topics.Count > 0 || parsed.GetValue(_allowEmpty) ? null
+                : $"{unmatched.FirstOrDefault() ?? $"{_exclude.Name} omits every topic"} ({_allowEmpty.Name} waits for such topics)",
+            taken.Count == 0 ? null : $"this cluster already has the topic{(taken.Count > 1 ? "s" : "")} {Wording.List(taken)}; "
+                + $"a mirror creates its topics, so delete them or add {_exclude.Name}",
+            copiesAcls ? await FindAclProblemAsync(connection.Admin, "source", token).ConfigureAwait(false) : null,
+            copiesAcls ? await FindAclProblemAsync(admin, "target", token).ConfigureAwait(false) : null);
+
+        if (existing?.SourceClusterId is { } former && former != source.ClusterId)
+        {
+            unmatched.Add($"the mirror's source was cluster {former}, not {source.ClusterId}, so its topics fail until you resync them");
+        }
+
+        if (parsed.GetValue(_groups) is var groups && groups is not ""
+            && !(await connection.Admin.Groups.ListAsync(token).ConfigureAwait(false))
+            .Select(group => group.Id).Any(MirrorPatterns.CreateMatcher(groups ?? ".*").Invoke))
+        {
+            unmatched.Add("the source has no matching group yet, or its principal lacks Describe on them");
+        }
+
+        unmatched.ForEach(note => Console.Error.WriteLine(Terminal.Escape($"Note: {note}")));
+        return topics;
+    }
+}

@@ -1,0 +1,35 @@
+using Barnabas.Cluster.Groups.Consumer.Patterns;
+
+namespace Barnabas.App.Commands.Mirroring;
+
+/// <summary>Compiles the lists of patterns in the options of the mirror commands, as the brokers do. Stateless.</summary>
+internal static class MirrorPatterns
+{
+    public const string HelpName = "PATTERNS";
+
+    /// <summary>Returns a predicate for whole names. An empty list matches nothing.</summary>
+    public static Predicate<string> CreateMatcher(string patterns)
+    {
+        var matchers = Split(patterns).Select(pattern => TopicPattern.Compile(pattern).CreateMatcher()).ToList();
+        return name => matchers.Exists(matches => matches(name));
+    }
+
+    /// <summary>Validates the value of an option, and returns its predicate.</summary>
+    /// <exception cref="ArgumentException">A pattern is invalid.</exception>
+    public static Predicate<string> Parse(string option, string patterns)
+    {
+        foreach (var pattern in Split(patterns))
+        {
+            if (TopicPattern.Validate(pattern) is { } error)
+            {
+                throw new ArgumentException(
+                    $"{option} {pattern}: {error}. A pattern is a regular expression, in which .* matches any text");
+            }
+        }
+
+        return CreateMatcher(patterns);
+    }
+
+    public static string[] Split(string patterns) =>
+        patterns.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+}

@@ -1,0 +1,92 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
+using Barnabas.App.Parsing;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.App.Commands.Mirroring;
+
+/// <summary><c>barnabas mirror promote</c>: makes mirror topics writable. Stateless.</summary>
+internal static class MirrorPromoteCommand
+{
+    private const int DefaultIdleSeconds = 5;
+
+    public static Command CreateCommand()
+    {
+        var (name, format, execute) =
+            (MirrorCommands.CreateNameArgument(), AdminCommand.CreateFormatOption(), AdminCommand.CreateExecuteOption());
+        var topics = new Option<string?>("--topics")
+        {
+            Description = "The topics to promote. Default: all", HelpName = MirrorPatterns.HelpName,
+        };
+        var force = new Option<bool>("--force") { Description = "Do not wait for the source. Records that are not mirrored yet are lost" };
+        var idle = new Option<int?>("--idle-seconds")
+        {
+            Description = $"For how long the source must have received no record. Default: {DefaultIdleSeconds}",
+        }.AtLeast(0);
+        const string Description = "Stop mirroring, and make the topics writable. Run it again to resume";
+        return AdminCommand.Create("promote", Description, [name, topics, force, idle, format, execute], async (admin, parsed, token) =>
+        {
+            parsed.RejectTogether(force, idle);
+            var mirrors = new MirrorAdmin(admin);
+            var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
+            var promotion = new MirrorPromotion(mirrors, parsed.GetValue(name)!, selects)
+            {
+                IsForced = parsed.GetValue(force), IdleTime = TimeSpan.FromSeconds(parsed.GetValue(idle) ?? DefaultIdleSeconds),
+            };
+            var status = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
+            PlanOutput.Reject(promotion.Select(status).Count > 0 ? promotion.FindProblems(status)
+                : [$"mirror {status.Name} has no {(parsed.Has(topics) ? $"topic that matches '{parsed.GetValue(topics)}'" : "topics")}"]);
+            await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
+            var before = status;
+            if (parsed.GetValue(execute))
+            {
+                using var display = new WaitDisplay();
+                (before, status) = await promotion.RunAsync(display.Show, token).ConfigureAwait(false);
+            }
+
+            CreateTable(promotion.Select(status), before, status, parsed.GetValue(format))
+                .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
+            PrintNotes(promotion, status);
+            if (PlanOutput.Confirm(parsed, execute))
+            {
+                Console.Error.WriteLine(
+                    $"promoted {Wording.Count(promotion.Select(status).Count(topic => topic.State == MirrorState.Promoted), "topic")}; "
+                        + "restart the clients with this cluster's address");
+            }
+        });
+    }
+
+    private static Table CreateTable(List<MirrorTopic> topics, MirrorStatus before, MirrorStatus after, string? format)
+    {
+        var isTable = format is null or "table";
+        var table = new Table("topic", "state", "last known lag", isTable ? "last contact" : "last contact ms", "aborted transactions");
+        foreach (var topic in topics)
+        {
+            var known = before.Topics.FirstOrDefault(each => each.Name == topic.Name);
+            table.Add(
+                topic.Name, after.GetState(topic), known?.LastKnownLag,
+                isTable ? MirrorStatusCommands.FormatDuration(known?.SourceAgeMs) : known?.SourceAgeMs, topic.UnfinishedTransactions);
+        }
+
+        return table;
+    }
+
+    private static void PrintNotes(MirrorPromotion promotion, MirrorStatus status)
+    {
+        foreach (var line in status.GetLines().Where(line => line.State is MirrorStatusLine.Skipped or MirrorStatusLine.Remark))
+        {
+            Console.Error.WriteLine(
+                Terminal.Escape($"Note: {(line.Topic is null ? "" : $"topic {line.Topic} is not mirrored: ")}{line.Note}"));
+        }
+
+        if (promotion.IsForced)
+        {
+            Console.Error.WriteLine(
+                "This cluster lacks the last known lag, and all records that the source accepted after the last contact.");
+            Console.Error.WriteLine("Groups may read records again, and a transaction may be aborted in only some of its partitions.");
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.CommandLine;
+using System.Globalization;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
+using Barnabas.Client;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.App.Commands.Mirroring;
+
+/// <summary><c>barnabas mirror list</c> and <c>status</c>. Stateless.</summary>
+internal static class MirrorStatusCommands
+{
+    public static Command CreateListCommand()
+    {
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create("list", "List the mirrors whose target is this cluster", [format], async (admin, parsed, token) =>
+        {
+            var table = new Table("mirror", "source", "state", "topics", "patterns");
+            foreach (var mirror in await DescribeAllAsync(admin, token).ConfigureAwait(false))
+            {
+                table.Add(
+                    mirror.Name, mirror.Definition.Source, mirror.State, mirror.Topics.Count, mirror.Definition.Find(MirrorKeys.Topics));
+            }
+
+            table.Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
+        });
+    }
+
+    public static Command CreateStatusCommand()
+    {
+        var name = MirrorCommands.CreateNameArgument();
+        (name.Arity, name.Description) = (ArgumentArity.ZeroOrOne, $"{name.Description}. Default: all mirrors");
+        var partitions = new Option<bool>("--partitions") { Description = "Show the offsets of each partition" };
+        var format = AdminCommand.CreateFormatOption();
+        const string Description = "Show the state and the lag of each mirror topic, and why it has stopped";
+        return AdminCommand.Create("status", Description, [name, partitions, format], async (admin, parsed, token) =>
+        {
+            var mirrors = parsed.GetValue(name) is { } single
+                ? [await new MirrorAdmin(admin).DescribeAsync(single, token).ConfigureAwait(false)]
+                : await DescribeAllAsync(admin, token).ConfigureAwait(false);
+            if (parsed.GetValue(partitions) || parsed.GetValue(format) is not (null or "table"))
+            {
+                (parsed.GetValue(partitions) ? CreatePartitionTable(mirrors) : CreateDetails(mirrors))
+                    .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
+            }
+            else
+            {
+                Print(mirrors, showsMirror: parsed.GetValue(name) is null, parsed.InvocationConfiguration.Output);
+            }
+        });
+    }
+
+    /// <summary>Returns the status of all mirrors.</summary>
+    public static async Task<List<MirrorStatus>> DescribeAllAsync(Admin admin, CancellationToken token)
+    {
+        var mirrors = new MirrorAdmin(admin);
+        return await mirrors.DescribeAsync(await mirrors.ListAsync(token).ConfigureAwait(false), null, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the status in the JSON formats.</summary>
+    public static Table CreateDetails(List<MirrorStatus> mirrors)
+    {
+        var table = new Table("mirror", "topic", "state", "lag", "behind ms", "note");
+        foreach (var line in mirrors.SelectMany(mirror => mirror.GetLines()))
+        {
+            table.Add(line.Mirror, line.Topic, line.State, line.Lag, line.BehindMs, line.Note);
+        }
+
+        return table;
+    }
+
+    /// <summary>Formats a duration, such as <c>0.2 s</c> or <c>4 min</c>. Null stays null.</summary>
+    public static string? FormatDuration(long? ms) => ms switch
+    {
+        null => null,
+        < 100_000 => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0} s"),
+        < 6_000_000 => $"{ms / 60_000} min",
+        _ => string.Create(CultureInfo.InvariantCulture, $"{ms / 3_600_000.0:0.0} h"),
+    };
+
+    private static void Print(List<MirrorStatus> mirrors, bool showsMirror, TextWriter output)
+    {
+        var (lines, skipped) = (mirrors.SelectMany(mirror => mirror.GetLines()).ToList(), showsMirror ? 0 : 1);
+        var table = new Table(new[] { "mirror", "topic", "state", "lag", "behind", "note" }[skipped..]);
+        foreach (var line in lines.Where(line => line.Topic is not null))
+        {
+            table.Add(new object?[] { line.Mirror, line.Topic, line.State, line.Lag, FormatDuration(line.BehindMs), line.Note }[skipped..]);
+        }
+
+        table.Print(null, output);
+        foreach (var line in lines.Where(line => line.Topic is null))
+        {
+            output.WriteLine(Terminal.Escape($"{line.Mirror}: {line.State}: {line.Note}"));
+        }
+    }
+
+    private static Table CreatePartitionTable(List<MirrorStatus> mirrors)
+    {
+        var table = new Table("topic", "partition", "state", "end", "source end", "lag", "open transactions", "note");
+        foreach (var (mirror, topic) in mirrors.SelectMany(mirror => mirror.Topics, (mirror, topic) => (mirror, topic)))
+        {
+            var reports = topic.Partitions.ToDictionary(each => each.Partition);
+            foreach (var partition in topic.Info.Partitions.Select(each => each.Partition))
+            {
+                var report = topic.State == MirrorState.Promoted ? null : reports.GetValueOrDefault(partition);
+                long? promotedAt = partition < topic.Settings.Ends.Count ? topic.Settings.Ends[partition] : null;
+                table.Add(
+                    topic.Name, partition, mirror.GetState(topic), report?.HighWatermark ?? promotedAt, IfKnown(report?.SourceEndOffset),
+                    IfKnown(report?.Lag), report?.OpenTransactions.Count, report?.Error is [_, ..] error ? error : null);
+            }
+        }
+
+        return table;
+
+        static long? IfKnown(long? figure) => figure >= 0 ? figure : null;
+    }
+}

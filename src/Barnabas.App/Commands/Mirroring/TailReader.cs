@@ -1,0 +1,127 @@
+using System.Buffers;
+using Barnabas.App.Commands.LogFiles;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Client.Browsing;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.App.Commands.Mirroring;
+
+/// <summary>
+/// Formats the records that a failback removes, as <c>barnabas log dump -o jsonl</c> does. They include the earlier records of the
+/// transactions that the promotion aborted, which the old source may have committed. Used by one caller.
+/// </summary>
+/// <param name="local">The old source, whose topics are read-only.</param>
+/// <param name="remote">The cluster whose topics were promoted.</param>
+/// <param name="cancellationToken">Interrupts the reads.</param>
+internal sealed class TailReader(Admin local, Admin remote, CancellationToken cancellationToken)
+{
+    private const int FetchBytes = 1 << 20;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    private readonly ArrayBufferWriter<byte> _line = new();
+
+    private delegate void BatchVisitor(RecordBatchHeader header, ReadOnlySpan<byte> batch);
+
+    /// <summary>The number of records that were written.</summary>
+    public long RecordCount { get; private set; }
+
+    /// <summary>Writes the records by topic, partition and offset.</summary>
+    /// <exception cref="IOException">A record cannot be read.</exception>
+    public async Task WriteAsync(IEnumerable<FailbackTopic> topics, Action<ReadOnlySpan<byte>> output)
+    {
+        foreach (var topic in topics)
+        {
+            for (var partition = 0; partition < topic.Ends.Count; partition++)
+            {
+                await WriteAsync(topic, partition, output).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task WriteAsync(FailbackTopic topic, int partition, Action<ReadOnlySpan<byte>> output)
+    {
+        var common = topic.GetCommonEnd(partition);
+        var interrupted = await FindInterruptedAsync(topic.Promoted, partition, common).ConfigureAwait(false);
+        var range =
+            new OffsetRange(partition, Math.Max(interrupted.Values.Append(common).Min(), topic.Starts[partition]), topic.Ends[partition]);
+        List<(long, long, bool)> markers = [];
+        await ReadAsync(topic, range, (header, batch) =>
+        {
+            if (header.IsControl && new RecordReader(batch, header).TryRead(out var record)
+                && ControlRecords.TryReadType(record.Key, out var type))
+            {
+                markers.Add((header.ProducerId, header.BaseOffset, type == ControlRecordType.Commit));
+            }
+        }).ConfigureAwait(false);
+
+        var outcomes = new TransactionOutcomes(markers);
+        using var decoder = new BatchDecoder((_, _, _) => { });
+        await ReadAsync(topic, range, (header, batch) =>
+        {
+            if (!header.IsControl && header.LastOffset >= interrupted.GetValueOrDefault(header.ProducerId, common))
+            {
+                var outcome = header.IsTransactional ? outcomes.Find(header) : null;
+                decoder.ReadBatch(header, batch, range, (in record) =>
+                {
+                    RecordJson.Write(record.Copy(topic.Name, int.MaxValue).Record, outcome, _line);
+                    RecordCount++;
+                    return true;
+                });
+                if (_line.WrittenCount >= FetchBytes)
+                {
+                    Flush(output);
+                }
+            }
+        }).ConfigureAwait(false);
+        Flush(output);
+    }
+
+    private void Flush(Action<ReadOnlySpan<byte>> output)
+    {
+        output(_line.WrittenSpan);
+        _line.ResetWrittenCount();
+    }
+
+    // Returns the first offset of each transaction that the promotion aborted, by producer ID. A fetch of the first marker lists them all.
+    private async Task<Dictionary<long, long>> FindInterruptedAsync(MirrorTopic promoted, int partition, long common)
+    {
+        if (promoted.Settings.PromotedEnds.ElementAtOrDefault(partition) <= common)
+        {
+            return [];
+        }
+
+        using var fetched = await new TopicReader(remote, promoted.Info, readsCommitted: true, Timeout)
+            .FetchAsync(partition, common, 1, cancellationToken).ConfigureAwait(false);
+        return (fetched.Result.Aborted ?? []).Where(each => each.FirstOffset < common).DistinctBy(each => each.ProducerId)
+            .ToDictionary(each => each.ProducerId, each => each.FirstOffset);
+    }
+
+    private async Task ReadAsync(FailbackTopic topic, OffsetRange range, BatchVisitor visit)
+    {
+        var reader = new TopicReader(local, topic.Local, readsCommitted: false, Timeout);
+        for (var offset = range.Start; offset < range.End;)
+        {
+            using var fetched = await reader.FetchAsync(range.Partition, offset, FetchBytes, cancellationToken).ConfigureAwait(false);
+            try
+            {
+                for (var rest = fetched.Bytes; RecordBatchHeader.TryRead(rest, out var header); rest = rest[(int)header.SizeBytes..])
+                {
+                    visit(header, rest[..(int)header.SizeBytes]);
+                    offset = header.NextOffset;
+                }
+            }
+            catch (MalformedException error)
+            {
+                throw new IOException($"cannot save {topic.Name}-{range.Partition} at offset {offset}: {error.Message}", error);
+            }
+
+            if (fetched.Result.Error != ErrorCode.None)
+            {
+                throw new IOException($"cannot save {topic.Name}-{range.Partition}: retention has just deleted offset {offset}");
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using Barnabas.Base;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Client.Administering.Diagnosis;
+
+/// <summary>Reports mirrors and mirror topics that do not follow their source. Stateless.</summary>
+internal static class MirrorDiagnosis
+{
+    private const string About = "mirrors";
+
+    /// <summary>Returns the findings. A principal that may not read the mirrors gets none.</summary>
+    public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var mirrors = new MirrorAdmin(admin);
+            var definitions = await mirrors.ListAsync(cancellationToken).ConfigureAwait(false);
+            return [.. (await mirrors.DescribeAsync(definitions, null, cancellationToken).ConfigureAwait(false)).SelectMany(Check)];
+        }
+        catch (BarnabasException error) when (error.Error == ErrorCode.ClusterAuthorizationFailed)
+        {
+            return [];
+        }
+    }
+
+    private static IEnumerable<Finding> Check(MirrorStatus mirror)
+    {
+        var (name, active) = (mirror.Name, mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).ToList());
+        if (mirror.Topics.Count > 0 && active.Count == 0)
+        {
+            // After a failover, the source is expected to be down.
+            yield break;
+        }
+
+        foreach (var topic in active.Where(topic => topic.State == MirrorState.Failed))
+        {
+            yield return new(About, $"mirror topic {topic.Name} has failed, because {topic.Problem}: keep its records with "
+                + $"'barnabas mirror promote {name} --topics {topic.Name} --force', "
+                + $"or copy it again with 'barnabas mirror resync {name} {topic.Name}'");
+        }
+
+        if (active.FindAll(topic => topic.State is MirrorState.Paused or MirrorState.Truncating) is [_, ..] returning)
+        {
+            yield return new(About, $"the failback of {Wording.List(returning.Select(topic => topic.Name))} is not complete: "
+                + $"if 'barnabas mirror failback {name}' was interrupted, run it again");
+        }
+        else if (mirror.Definition.IsPaused)
+        {
+            yield return new(About, $"mirror {name} is paused: resume it with 'barnabas mirror resume {name}'", IsProblem: false);
+        }
+
+        var stalled = active.Find(topic => mirror.GetState(topic) == MirrorStatusLine.Retrying);
+        if ((mirror.Error ?? stalled?.Problem) is { } error)
+        {
+            yield return new(About, $"mirror {name} does not advance, because {error}: 'barnabas mirror status {name}' shows its topics");
+        }
+
+        foreach (var line in mirror.GetLines().Where(line => line.State == MirrorStatusLine.Skipped))
+        {
+            yield return new(About, $"mirror {name} skips topic {line.Topic}: {line.Note}", IsProblem: false);
+        }
+    }
+}

@@ -1,0 +1,244 @@
+using Barnabas.Base;
+using Barnabas.Base.Text;
+using Barnabas.Client.Administering.Statistics;
+using Barnabas.Client.Connections;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Client.Administering.Mirroring;
+
+/// <summary>Reads and changes the keys of exact-mode mirrors and their topics, and reads their status. Immutable.</summary>
+internal sealed class MirrorAdmin(Admin admin)
+{
+    /// <summary>The reason for a wait that needs nothing from the operator.</summary>
+    public const string BrokersAreWorking = "the brokers are applying the change";
+
+    private const int MinPollMs = 20, MaxPollMs = 250, MaxConcurrentChanges = 50;
+
+    /// <summary>How long a command waits for a broker that the others do not need.</summary>
+    private static readonly TimeSpan BrokerTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the mirrors, sorted by name. It needs DescribeConfigs on the cluster.</summary>
+    public Task<List<MirrorDefinition>> ListAsync(CancellationToken cancellationToken) => ListAsync(null, cancellationToken);
+
+    /// <summary>Returns one mirror.</summary>
+    /// <exception cref="ArgumentException">The mirror does not exist. The message suggests a similar name.</exception>
+    public async Task<MirrorDefinition> FindAsync(string name, CancellationToken cancellationToken)
+    {
+        var mirrors = await ListAsync(cancellationToken).ConfigureAwait(false);
+        var names = mirrors.ConvertAll(mirror => mirror.Name);
+        return mirrors.Find(mirror => mirror.Name == name) ?? throw new ArgumentException($"there is no mirror '{name}'; "
+            + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
+            : names.Count > 0 ? $"the cluster has {Wording.List(names)}"
+            : "this cluster has none. A mirror is stored in its target cluster, so check the address"));
+    }
+
+    /// <summary>Returns those of the topics that are or were mirror topics, and whose configuration the principal may describe.</summary>
+    public async Task<List<MirrorTopic>> FindTopicsAsync(IReadOnlyList<TopicInfo> topics, CancellationToken cancellationToken)
+    {
+        if (topics.Count == 0)
+        {
+            return [];
+        }
+
+        var offsets = new long[topics.Max(topic => topic.Partitions.Count)];
+        string[] keys =
+        [
+            MirrorTopicSettings.NameKey, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, MirrorTopicSettings.ReasonKey,
+            MirrorTopicSettings.ForcedKey,
+            .. new[] { MirrorTopicSettings.EndsKey, MirrorTopicSettings.PromotedEndsKey }
+                .SelectMany(key => MirrorTopicSettings.FormatOffsets(key, offsets), (_, pair) => pair.Key),
+        ];
+        var values = await admin.Configs.GetTopicValuesAsync(topics.Select(topic => topic.Name), keys, cancellationToken)
+            .ConfigureAwait(false);
+        return
+        [
+            .. from topic in topics
+               let settings = MirrorTopicSettings.Read(key => values.GetValueOrDefault((topic.Name, key)) is [_, ..] value ? value : null)
+               where settings is not null
+               select new MirrorTopic(topic, settings),
+        ];
+    }
+
+    /// <summary>Returns the status of mirrors. It needs Describe on the cluster, and DescribeConfigs on the topics.</summary>
+    /// <param name="mirrors">The mirrors.</param>
+    /// <param name="timeout">How long each broker has to report. Null means ten seconds.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<List<MirrorStatus>> DescribeAsync(
+        IReadOnlyList<MirrorDefinition> mirrors, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        if (mirrors.Count == 0)
+        {
+            return [];
+        }
+
+        var (reports, coverage) = await ReadReportsAsync(mirrors is [var only] ? only.Name : "", timeout, cancellationToken)
+            .ConfigureAwait(false);
+        var topics = await FindTopicsAsync(await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
+            .ConfigureAwait(false);
+        return [.. mirrors.Select(mirror => Combine(
+            mirror, topics.FindAll(topic => topic.Settings.Mirror == mirror.Name), reports.FindAll(report => report.Name == mirror.Name),
+            coverage))];
+    }
+
+    /// <summary>Returns the status of one mirror.</summary>
+    /// <inheritdoc cref="FindAsync" path="/exception"/>
+    public async Task<MirrorStatus> DescribeAsync(string name, CancellationToken cancellationToken) =>
+        (await DescribeAsync([await FindAsync(name, cancellationToken).ConfigureAwait(false)], null, cancellationToken)
+            .ConfigureAwait(false))[0];
+
+    /// <summary>Polls the status of a mirror until nothing is left to wait for, and returns the last status.</summary>
+    /// <param name="name">The mirror's name.</param>
+    /// <param name="findObstacle">Returns the reason to wait, or null to end the wait.</param>
+    /// <param name="onWait">Receives each reason.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <inheritdoc cref="FindAsync" path="/exception"/>
+    public async Task<MirrorStatus> WaitAsync(
+        string name, Func<MirrorStatus, string?> findObstacle, Action<string> onWait, CancellationToken cancellationToken)
+    {
+        for (var delayMs = MinPollMs; ; delayMs = Math.Min(delayMs + MinPollMs, MaxPollMs))
+        {
+            var status = await DescribeAsync(name, cancellationToken).ConfigureAwait(false);
+            if (findObstacle(status) is not { } obstacle)
+            {
+                return status;
+            }
+
+            onWait(obstacle);
+            await Task.Delay(delayMs, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Waits until the leaders accept records for promoted topics. Producers do not retry the error of a mirror topic.</summary>
+    public Task WaitUntilWritableAsync(string name, IReadOnlySet<Uuid> topics, CancellationToken cancellationToken) =>
+        WaitForLeadersAsync(name, partition => !topics.Contains(partition.TopicId), cancellationToken);
+
+    /// <summary>Waits until the leaders have stopped fetching.</summary>
+    public Task WaitUntilStoppedAsync(string name, CancellationToken cancellationToken) =>
+        WaitForLeadersAsync(name, partition => partition.IsSettled, cancellationToken);
+
+    /// <summary>Returns why this cluster cannot have mirror topics, or null if it can.</summary>
+    public async Task<string?> FindUnsupportedAsync(CancellationToken cancellationToken)
+    {
+        var (_, coverage) = await ReadReportsAsync("", null, cancellationToken).ConfigureAwait(false);
+        return coverage.Missing.FirstOrDefault(node => node.Reason == UnknownReason.NotSupported) is { } node
+            ? $"broker {node.NodeId} runs Apache Kafka or an earlier version of Barnabas, which cannot keep the offsets of another "
+                + "cluster; upgrade it, or copy the topics with 'barnabas mirror run'"
+            : null;
+    }
+
+    /// <summary>
+    /// Changes keys of a mirror in one request, and waits until the brokers show the change, so that the next command finds it on any of
+    /// them. A null value deletes a key.
+    /// </summary>
+    public async Task SetAsync(string name, IReadOnlyDictionary<string, string?> keys, CancellationToken cancellationToken)
+    {
+        await admin.Configs.SetAsync(
+            ConfigResource.AllBrokers, keys.ToDictionary(pair => MirrorKeys.GetBrokerKey(name, pair.Key), pair => pair.Value),
+            cancellationToken).ConfigureAwait(false);
+        await WaitForBrokersAsync(async (broker, token) =>
+        {
+            var stored = (await ListAsync(broker, token).ConfigureAwait(false)).Find(mirror => mirror.Name == name)?.Keys;
+            return keys.All(pair => stored?.TryGetValue(pair.Key, out var value) == true
+                ? pair.Value is not null && (value is null || value == pair.Value.Trim() || Placeholders.HasAny(pair.Value))
+                : pair.Value is null);
+        }, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Changes or deletes one key of a mirror.</summary>
+    public Task SetAsync(string name, string key, string? value, CancellationToken cancellationToken) =>
+        SetAsync(name, new Dictionary<string, string?> { [key] = value }, cancellationToken);
+
+    /// <summary>Changes the state of topics. Each change is atomic, but a failure can leave some topics unchanged.</summary>
+    /// <param name="topics">The topics.</param>
+    /// <param name="state">The new state.</param>
+    /// <param name="getKeys">Returns the other keys of a topic that change with its state.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="AdminException">The controller rejects a change.</exception>
+    public async Task SetStateAsync(
+        IEnumerable<string> topics, MirrorState state, Func<string, IEnumerable<KeyValuePair<string, string>>> getKeys,
+        CancellationToken cancellationToken)
+    {
+        foreach (var chunk in topics.Chunk(MaxConcurrentChanges))
+        {
+            await Task.WhenAll(chunk.Select(topic => admin.Configs.SetAsync(
+                ConfigResource.Topic(topic),
+                getKeys(topic).Append(new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)))
+                    .ToDictionary(pair => pair.Key, string? (pair) => pair.Value),
+                cancellationToken))).ConfigureAwait(false);
+        }
+    }
+
+    private static DescribeStatisticsRequest CreateRequest(string name) => new() { Kind = (sbyte)StatisticsKind.Mirrors, Name = name };
+
+    private static MirrorStatus Combine(
+        MirrorDefinition mirror, List<MirrorTopic> topics, List<DescribeStatisticsResponse.Mirror> reports, Coverage coverage)
+    {
+        // A former leader can still report a partition.
+        var partitions = reports.SelectMany(report => report.Partitions).OrderByDescending(each => each.LeaderEpoch)
+            .DistinctBy(each => (each.TopicId, each.Partition)).OrderBy(each => each.Partition).ToLookup(each => each.TopicId);
+        return new MirrorStatus(
+            mirror,
+            topics.ConvertAll(topic => topic with
+            {
+                Partitions = [.. partitions[topic.Info.Id].Where(each => each.Partition < topic.Info.Partitions.Count)],
+            }),
+            reports.Find(report => report.IsSynchronizer), coverage.Missing)
+        {
+            HiddenTopics = [.. partitions.Select(topic => topic.First().Topic).Except(topics.Select(topic => topic.Name)).Order()],
+        };
+    }
+
+    private Task WaitForLeadersAsync(
+        string name, Func<DescribeStatisticsResponse.Mirrored, bool> condition, CancellationToken cancellationToken) => WaitForBrokersAsync(
+        async (broker, token) =>
+        {
+            var response = await admin.Calls.SendAsync<DescribeStatisticsResponse>(
+                new RequestTarget.Node(broker), CreateRequest(name), each => each.ErrorCode, admin.Calls.Begin(token))
+                .ConfigureAwait(false);
+            return response.Mirrors.SelectMany(mirror => mirror.Partitions).All(condition);
+        },
+        cancellationToken);
+
+    /// <summary>Waits until a condition holds on each live broker. A broker that fails or stays behind is not an error.</summary>
+    private async Task WaitForBrokersAsync(Func<int, CancellationToken, Task<bool>> condition, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(BrokerTimeout);
+        var brokers = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        await Task.WhenAll(brokers.Select(async broker =>
+        {
+            try
+            {
+                while (!await condition(broker, limit.Token).ConfigureAwait(false))
+                {
+                    await Task.Delay(MinPollMs, limit.Token).ConfigureAwait(false);
+                }
+            }
+            catch (Exception error) when (error is BarnabasException or OperationCanceledException)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        })).ConfigureAwait(false);
+    }
+
+    private async Task<List<MirrorDefinition>> ListAsync(int? broker, CancellationToken cancellationToken) =>
+    [
+        .. from entry in await admin.Configs.DescribeAsync(ConfigResource.AllBrokers, broker, cancellationToken).ConfigureAwait(false)
+           let key = MirrorKeys.ParseBrokerKey(entry.Name)
+           where key is not null
+           group KeyValuePair.Create(key.Value.Key, entry.Value) by key.Value.Mirror into keys
+           let mirror = new MirrorDefinition(keys.Key, keys.ToDictionary())
+           where mirror.Find(MirrorKeys.BootstrapServers) is not null
+           select mirror,
+    ];
+
+    private async Task<(List<DescribeStatisticsResponse.Mirror> Reports, Coverage Coverage)> ReadReportsAsync(
+        string name, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        var (responses, coverage) =
+            await admin.Statistics.SendToAllAsync(CreateRequest(name), timeout ?? BrokerTimeout, cancellationToken).ConfigureAwait(false);
+        return coverage.IsDenied ? throw new BarnabasException(ErrorCode.ClusterAuthorizationFailed, coverage.Missing[0].Message)
+            : ([.. responses.Values.SelectMany(response => response.Mirrors)], coverage);
+    }
+}

@@ -1,0 +1,20 @@
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Client.Administering.Mirroring;
+
+/// <summary>The stored keys of a mirror. Immutable.</summary>
+/// <param name="Name">The mirror's name.</param>
+/// <param name="Keys">The values by their <see cref="MirrorKeys"/> name. A secret has the value null.</param>
+internal sealed record MirrorDefinition(string Name, IReadOnlyDictionary<string, string?> Keys)
+{
+    /// <summary>The bootstrap servers of the source.</summary>
+    public string Source => Keys[MirrorKeys.BootstrapServers]!;
+
+    /// <summary>The ID of the source cluster, or null before the first contact.</summary>
+    public string? SourceClusterId => Find(MirrorKeys.ClusterId);
+
+    public bool IsPaused => bool.TryParse(Find(MirrorKeys.Paused), out var isPaused) && isPaused;
+
+    /// <summary>Returns the value of a key, or null if it is not set or is a secret.</summary>
+    public string? Find(string key) => Keys.GetValueOrDefault(key);
+}

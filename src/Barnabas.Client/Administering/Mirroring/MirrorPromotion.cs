@@ -1,0 +1,121 @@
+using System.Diagnostics;
+using Barnabas.Base;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Client.Administering.Mirroring;
+
+/// <summary>
+/// Makes mirror topics writable. The brokers complete a promotion once it has begun, and a repeated run promotes the remaining topics.
+/// Immutable.
+/// </summary>
+/// <param name="mirrors">The target cluster.</param>
+/// <param name="name">The mirror's name.</param>
+/// <param name="selects">Returns whether a topic is to be promoted.</param>
+internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicate<string> selects)
+{
+    /// <summary>A response that arrives earlier than this after the start may have left the source before the start.</summary>
+    private const int TransitMs = 500;
+
+    /// <summary>An older response does not prove that the source is still idle. A healthy source responds much sooner.</summary>
+    private const int MaxSourceAgeMs = 3_000;
+
+    /// <summary>Whether the promotion proceeds without the source, at the price of the records that are not mirrored.</summary>
+    public bool IsForced { get; init; }
+
+    /// <summary>For how long the source must have received no record, unless the promotion is forced.</summary>
+    public required TimeSpan IdleTime { get; init; }
+
+    /// <summary>Returns the selected topics, including those that are already promoted.</summary>
+    public List<MirrorTopic> Select(MirrorStatus status) => [.. status.Topics.Where(topic => selects(topic.Name))];
+
+    /// <summary>Returns what prevents the promotion and does not end by waiting.</summary>
+    public IEnumerable<string> FindProblems(MirrorStatus status)
+    {
+        const string Force = "add --force to promote what this cluster has";
+        var topics = Select(status);
+        if (!IsForced && status.Definition.IsPaused && topics.Exists(IsWaiting))
+        {
+            yield return $"the mirror is paused, so it may lack records; run 'barnabas mirror resume {name}', or {Force}";
+        }
+
+        foreach (var topic in topics)
+        {
+            if (topic.State == MirrorState.Truncating || (topic.State == MirrorState.Paused && !IsForced))
+            {
+                yield return $"topic {topic.Name} is {status.GetState(topic)}; run 'barnabas mirror failback' again first";
+            }
+            else if (topic.State == MirrorState.Failed && !IsForced)
+            {
+                yield return $"topic {topic.Name} has failed ({topic.Problem}); {Force}";
+            }
+        }
+    }
+
+    /// <summary>Promotes the topics. It waits for as long as the source or a broker needs.</summary>
+    /// <param name="onWait">Receives the reason for each wait, many times a second.</param>
+    /// <param name="cancellationToken">Ends the wait. Promotions that have begun continue.</param>
+    /// <returns>The status before the leaders stopped fetching, and the status after the promotion.</returns>
+    /// <exception cref="BarnabasException">A topic fails, or the mirror is paused, before the promotion begins.</exception>
+    public async Task<(MirrorStatus Before, MirrorStatus After)> RunAsync(Action<string> onWait, CancellationToken cancellationToken)
+    {
+        var watch = Stopwatch.StartNew();
+        var before = await mirrors.WaitAsync(name, status =>
+            FindProblems(status).FirstOrDefault() is { } problem ? throw new BarnabasException(ErrorCode.PolicyViolation, problem)
+            : IsForced ? null : FindObstacle(status, watch.ElapsedMilliseconds),
+            onWait, cancellationToken).ConfigureAwait(false);
+
+        var topics = Select(before);
+        KeyValuePair<string, string>[] keys = IsForced ? [new(MirrorTopicSettings.ForcedKey, "true")] : [];
+        await BeginAsync(topics.Where(IsWaiting)).ConfigureAwait(false);
+        foreach (var topic in topics.Where(topic => IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))
+        {
+            try
+            {
+                await BeginAsync([topic]).ConfigureAwait(false);
+            }
+            catch (BarnabasException error) when (error.Error == ErrorCode.InvalidConfig)
+            {
+                // The promotion has completed meanwhile.
+            }
+        }
+
+        var ids = topics.Select(topic => topic.Info.Id).ToHashSet();
+        var after = await mirrors.WaitAsync(name, status =>
+            status.Topics.FirstOrDefault(topic => ids.Contains(topic.Info.Id) && topic.State != MirrorState.Promoted) is not { } topic
+                ? null
+            : !IsForced && status.Error is { } error ? $"the last synchronization of the groups fails: {error}. --force omits it"
+            : topic.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking,
+            onWait, cancellationToken).ConfigureAwait(false);
+        await mirrors.WaitUntilWritableAsync(name, ids, cancellationToken).ConfigureAwait(false);
+        return (before, after);
+
+        Task BeginAsync(IEnumerable<MirrorTopic> begun) =>
+            mirrors.SetStateAsync(begun.Select(topic => topic.Name), MirrorState.Promoting, _ => keys, cancellationToken);
+    }
+
+    private static bool IsWaiting(MirrorTopic topic) => topic.State is not (MirrorState.Promoting or MirrorState.Promoted);
+
+    // The texts contain no changing figure, so that a log shows each reason once.
+    private string? FindObstacle(MirrorStatus status, long elapsedMs)
+    {
+        var topics = Select(status).FindAll(IsWaiting);
+        return topics.Count == 0 ? null
+            : status.Error is { } error ? $"{error}. If the source is lost, add --force"
+            : topics.Select(FindObstacle).OfType<string>().FirstOrDefault() is { } obstacle ? obstacle
+            : topics.SelectMany(topic => topic.Partitions).Any(each => each.SourceUnchangedMs < IdleTime.TotalMilliseconds)
+                ? $"the source must receive no record for {Wording.Count((long)IdleTime.TotalSeconds, "second")}; stop its producers"
+
+            // Only a synchronization after the start has found all topics and partitions.
+            : status.Synchronizer is not { SyncAgeMs: >= 0 and var ageMs } || ageMs > elapsedMs
+                || topics.Exists(topic => topic.SourceAgeMs > Math.Min(elapsedMs - TransitMs, MaxSourceAgeMs))
+                ? "the source must confirm its state" : null;
+    }
+
+    private static string? FindObstacle(MirrorTopic topic) =>
+        topic.Problem is { } problem ? $"topic {topic.Name}: {problem}"
+        : topic.LastKnownLag is null ? $"the lag of topic {topic.Name} is not known yet"
+        : topic.LastKnownLag > 0 ? $"topic {topic.Name} has lag"
+        : topic.Partitions.FirstOrDefault(each => each.OpenTransactions.Count > 0) is { } open
+            ? $"producer {open.OpenTransactions[0].ProducerId} has an open transaction in {topic.Name}-{open.Partition} at the source"
+        : null;
+}
