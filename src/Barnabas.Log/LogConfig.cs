@@ -1,3 +1,4 @@
+using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 
@@ -84,6 +85,9 @@ public sealed record LogConfig
 
     /// <summary>The settings of a schedule topic, or null for any other topic.</summary>
     public ScheduleSettings? Schedule { get; init; }
+
+    /// <summary>The settings of a topic that is or was a mirror topic, or null for any other topic.</summary>
+    public MirrorTopicSettings? Mirror { get; init; }
 
     /// <summary>Whether a schedule topic has this topic as its target. Records with time or action headers are then rejected.</summary>
     public bool IsScheduleTarget { get; init; }

@@ -34,6 +34,10 @@ public sealed class PartitionLog
     // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
     private long _durableEntriesStart = long.MaxValue, _journalSyncedEnd;
 
+    // The offset at which a promoted mirror topic forgets the source's producers, or -1; and whether that is still to happen.
+    private long _promotedEnd = -1;
+    private bool _hasSourceProducers;
+
     internal PartitionLog(LoadedLog loaded)
     {
         _disk = loaded.Disk;
@@ -46,6 +50,7 @@ public sealed class PartitionLog
         _logStart = loaded.LogStartOffset;
         _logEnd = _writtenEnd = loaded.LogEndOffset;
         _highWatermark = loaded.HighWatermark;
+        _hasSourceProducers = _logEnd <= _promotedEnd;
         _backlog = FlushBacklog.FromLoadedLog(loaded);
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
@@ -62,7 +67,19 @@ public sealed class PartitionLog
     public string DirectoryPath { get; }
 
     /// <summary>The log's configuration. The owner replaces it when the topic configuration changes.</summary>
-    public LogConfig Config { get; set; }
+    public LogConfig Config
+    {
+        get;
+        set
+        {
+            field = value;
+            var promotedEnd = value.Mirror?.GetPromotedEnd(Partition.Partition) ?? -1;
+            if (promotedEnd != _promotedEnd)
+            {
+                (_promotedEnd, _hasSourceProducers) = (promotedEnd, promotedEnd >= 0);
+            }
+        }
+    }
 
     /// <summary>The most recently published view. Thread-safe.</summary>
     public LogView View => Volatile.Read(ref _view);
@@ -132,6 +149,7 @@ public sealed class PartitionLog
             return Rejected(ErrorCode.CorruptMessage);
         }
 
+        ForgetSourceProducersBefore(_logEnd);
         var error = ValidateSize(bytes.Length, origin);
         if (error == ErrorCode.None && header.HasProducerId)
         {
@@ -256,6 +274,7 @@ public sealed class PartitionLog
         {
             StoredBatch.TryRead(batches.Span[at..], out var batch);
             var piece = new BytePiece(batches.Pointer + at, (int)batch.SizeBytes);
+            ForgetSourceProducersBefore(batch.BaseOffset);
             SetEpochs(_epochs.WithBatch(batch.LeaderEpoch, batch.BaseOffset));
             var offsets = new StagedOffsets(batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp);
             _writer.Stage(piece, offsets, Config, _producers, nowMs);
@@ -270,6 +289,26 @@ public sealed class PartitionLog
         }
 
         return AppendResult.Accepted(baseOffset, _logEnd - 1, -1, _logStart);
+    }
+
+    /// <summary>
+    /// Like <see cref="AppendVerbatim"/>, for batches from another cluster: first replaces their leader epochs, which the checksums do not
+    /// cover, with this leader's. Returns UNSUPPORTED_FOR_MESSAGE_FORMAT for magic 0 and 1, which have no leader epoch.
+    /// </summary>
+    public AppendResult AppendMirrored(BytePiece batches, int leaderEpoch, long nowMs)
+    {
+        for (var bytes = batches.Span; StoredBatch.TryRead(bytes, out var batch) && batch.SizeBytes <= bytes.Length;)
+        {
+            if (batch.Magic != RecordBatchHeader.MagicV2)
+            {
+                return Rejected(ErrorCode.UnsupportedForMessageFormat);
+            }
+
+            BatchStamp.SetPartitionLeaderEpoch(bytes, leaderEpoch);
+            bytes = bytes[(int)batch.SizeBytes..];
+        }
+
+        return AppendVerbatim(batches, nowMs);
     }
 
     /// <summary>
@@ -358,6 +397,30 @@ public sealed class PartitionLog
 
     /// <summary>Removes producers that have been idle for <c>producer.id.expiration.ms</c>. Call it periodically.</summary>
     public void ExpireProducers(long nowMs) => _producers.Expire(nowMs, Config.ProducerIdExpirationMs);
+
+    /// <summary>
+    /// Forgets the source's producers once a promoted mirror topic's log has reached its promoted end, and rolls, so that the empty
+    /// producer snapshot there also applies to Kafka. Both clusters number their producers from zero, so a local producer's first batch
+    /// would otherwise be dropped as a duplicate. Call it after <see cref="WriteStaged"/>. Throws <see cref="IOException"/>.
+    /// </summary>
+    public void ApplyPromotion(long nowMs)
+    {
+        if (!_hasSourceProducers || _logEnd < _promotedEnd)
+        {
+            return;
+        }
+
+        if (_logEnd == _promotedEnd)
+        {
+            ForgetSourceProducersBefore(_logEnd);
+            Roll(nowMs);
+        }
+        else
+        {
+            // The log was opened with metadata from before the promotion.
+            RunOrFail(ReloadProducers);
+        }
+    }
 
     /// <summary>Returns the producer state, for DescribeProducers.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers() =>
@@ -450,9 +513,7 @@ public sealed class PartitionLog
             var truncated = Truncation.Truncate(_disk, _writer.Segments, offset);
             Check.That(truncated.LogEndOffset <= offset);
             ApplyTruncation(truncated.Segments, truncated.LogEndOffset, _epochs.TruncatedTo(truncated.LogEndOffset));
-            var before = _producers.Transactions;
-            _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd);
-            _producers.Transactions.KeepCompleted(before, _logEnd);
+            ReloadProducers();
         });
         Volatile.Write(ref _view, CreateView());
     }
@@ -480,6 +541,7 @@ public sealed class PartitionLog
             _logStart = newStart;
             _highWatermark = newStart;
             _producers = new ProducerStates();
+            _hasSourceProducers = newStart <= _promotedEnd;
             ApplyTruncation([newSegment], newStart, LeaderEpochs.Empty);
         });
         Volatile.Write(ref _view, CreateView());
@@ -553,6 +615,24 @@ public sealed class PartitionLog
         if (_producers.Update(header, batch, baseOffset, timestampMs) is { } aborted)
         {
             _writer.StageAborted(aborted);
+        }
+    }
+
+    private void ReloadProducers()
+    {
+        var before = _producers.Transactions;
+        _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd, _promotedEnd);
+        _producers.Transactions.KeepCompleted(before, _logEnd);
+        _hasSourceProducers = _logEnd <= _promotedEnd;
+    }
+
+    private void ForgetSourceProducersBefore(long baseOffset)
+    {
+        if (_hasSourceProducers && _logEnd <= _promotedEnd && baseOffset >= _promotedEnd)
+        {
+            _hasSourceProducers = false;
+            _producers.ForgetAll();
+            _writer.StartSegmentWithNextBatch(_producers);
         }
     }
 

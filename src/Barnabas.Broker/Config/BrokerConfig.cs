@@ -254,7 +254,7 @@ public sealed class BrokerConfig
         var valid = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in overrides)
         {
-            if (ConfigTable.Topic.TryFind(name, out var key) && ConfigRules.Validate(key, value) is null)
+            if (ConfigTable.FindTopicKey(name) is { } key && ConfigRules.Validate(key, value) is null)
             {
                 valid[name] = value.Trim();
             }
@@ -338,7 +338,7 @@ public sealed class BrokerConfig
         var valid = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in values)
         {
-            if (ConfigLoader.Find(name) is { Update: not ConfigUpdate.ReadOnly } key && ConfigRules.Validate(key, value) is null)
+            if (DynamicKeys.Find(name) is { Update: not ConfigUpdate.ReadOnly } key && ConfigRules.Validate(key, value) is null)
             {
                 valid[name] = value.Trim();
             }

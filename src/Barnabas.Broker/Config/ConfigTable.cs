@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Broker.Config.Tables;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Config;
 
@@ -46,6 +47,9 @@ public sealed class ConfigTable
     /// <summary>Looks up the key with the given name. Returns false if there is none.</summary>
     public bool TryFind(string name, [NotNullWhen(true)] out ConfigKey? key) => _byName.TryGetValue(name, out key);
 
+    /// <summary>Returns the declaration of a topic key, which may be the numbered continuation of a long value, or null.</summary>
+    internal static ConfigKey? FindTopicKey(string name) => Topic.Find(name) ?? Topic.Find(MirrorTopicSettings.GetBaseKey(name));
+
     private static ConfigTable ReadBroker()
     {
         var keys = new List<ConfigKey>(400);
@@ -70,7 +74,8 @@ public sealed class ConfigTable
         return new ConfigTable(keys);
     }
 
-    private static ConfigTable Read(ReadOnlySpan<byte> rows)
+    /// <summary>Parses a table.</summary>
+    internal static ConfigTable Read(ReadOnlySpan<byte> rows)
     {
         var keys = new List<ConfigKey>();
         ReadRows(rows, keys);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Log;
+using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 
@@ -93,6 +94,7 @@ public sealed class TopicConfig
             ProducerIdExpirationMs = _broker.Transactions.ProducerIdExpirationMs,
             FlushOnAck = IsTrue("barnabas.flush.on.ack"),
             Schedule = Value(ScheduleSettings.TargetKey) is { } target ? ReadSchedule(target) : null,
+            Mirror = MirrorTopicSettings.Read(_overrides.GetValueOrDefault),
         };
     }
 

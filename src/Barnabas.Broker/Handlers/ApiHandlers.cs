@@ -19,6 +19,7 @@ using Barnabas.Broker.Handlers.Shares;
 using Barnabas.Broker.Handlers.Transactions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Metrics.Statistics;
+using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Replication;
@@ -88,6 +89,8 @@ internal sealed record BrokerHandlerDependencies
     public required BrokerTraffic Traffic { get; init; }
 
     public required BrokerStatistics Statistics { get; init; }
+
+    public required BrokerMirrors Mirrors { get; init; }
 
     /// <summary>Resolves the partitions in a request.</summary>
     public PartitionFinder Partitions => new(Replicas.Table, () => Admin.Image);
@@ -195,7 +198,7 @@ internal static class ApiHandlers
         Broker(node => new DeleteShareGroupOffsetsHandler(node.Groups)),
         Broker(_ => new StreamsGroupTopologyDescriptionUpdateHandler()),
         Both(admin => new UnregisterControllerHandler(admin)),
-        Broker(node => new DescribeStatisticsHandler(node.Statistics, node.Lookups)),
+        Broker(node => new DescribeStatisticsHandler(node.Statistics, node.Mirrors, node.Lookups)),
     ];
 
     /// <summary>Registers the handlers of the broker listeners. Must run before the first connection is accepted.</summary>

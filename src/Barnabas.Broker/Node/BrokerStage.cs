@@ -10,6 +10,7 @@ using Barnabas.Broker.Membership;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Metrics.Statistics;
+using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Quotas;
@@ -32,6 +33,7 @@ internal sealed class BrokerStage
     private readonly BrokerStageDependencies _dependencies;
     private readonly BrokerReplication _replication;
     private readonly BrokerSchedules _schedules;
+    private readonly BrokerMirrors _mirrors;
     private readonly ColdReads _coldReads;
 
     /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
@@ -91,6 +93,9 @@ internal sealed class BrokerStage
         _schedules = new BrokerSchedules(
             _dependencies, Coordinators.ProducerIds,
             () => new BrokerConnections(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress));
+        _mirrors = new BrokerMirrors(
+            _dependencies, dependencies.Transport, Coordinators.Groups, () => new BrokerConnections(peers, FindAddress));
+        Logs.Replicas.Changed += _mirrors.OnReplica;
     }
 
     public LogManager Logs { get; }
@@ -116,6 +121,8 @@ internal sealed class BrokerStage
             publisher.SubscribeToChanges(_metadata.Lifecycle);
             publisher.SubscribeToChanges(_replication.IsrProposals);
             publisher.SubscribeToChanges(_schedules);
+            publisher.SubscribeToChanges(_mirrors);
+            _mirrors.StartIfConfigured();
             if (watcher is not null)
             {
                 publisher.SubscribeToChanges(watcher);
@@ -160,6 +167,7 @@ internal sealed class BrokerStage
             Clock = _dependencies.Clock,
             Traffic = _dependencies.Traffic,
             Statistics = Statistics,
+            Mirrors = _mirrors,
             IsrProposals = _replication.IsrProposals,
             LeaderThrottle = _replication.LeaderThrottle,
             LostLeaders = _replication.LostLeaders,
@@ -184,6 +192,7 @@ internal sealed class BrokerStage
         Shares.Stop();
         Coordinators.Stop();
         _schedules.Stop();
+        _mirrors.Stop();
         _dependencies.Brokers.Close();
         Statistics.Stop();
         _metricsConnections.Close();

@@ -17,7 +17,7 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
     /// <summary>
     /// Sends a request to a broker. <paramref name="done"/> runs on the connections' loop, with null if the request fails or times out.
     /// </summary>
-    public void Send<TResponse>(int brokerId, IMessage request, long timeoutMs, Action<TResponse?> done)
+    public void Send<TResponse>(int brokerId, IMessage request, long timeoutMs, Action<TResponse?> done, short maxVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse> => shared.Loop.Post(new ActionTask(() =>
     {
         if (getAddress(brokerId) is not { } address)
@@ -32,7 +32,7 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
             _connections[brokerId] = connection = new PeerConnection(shared, address);
         }
 
-        connection.Send(new PeerCall<TResponse>(request, (response, _) => done(response)), timeoutMs);
+        connection.Send(new PeerCall<TResponse>(request, (response, _) => done(response)) { MaxVersion = maxVersion }, timeoutMs);
     }));
 
     /// <summary>Closes all connections and fails their pending requests.</summary>

@@ -99,6 +99,9 @@ internal sealed class PeerConnection : ITransportEvents
     /// <summary>The last failure, until the connection is open again.</summary>
     public PeerFailure LastFailure { get; private set; }
 
+    /// <summary>Why the peer rejected the last authentication, or null. Empty if the token's owner has reported the reason.</summary>
+    public string? AuthenticationError => _reportedError;
+
     /// <summary>
     /// Sends a request. If the connection is not open, the call waits until connecting succeeds, fails or exceeds the call's timeout.
     /// </summary>

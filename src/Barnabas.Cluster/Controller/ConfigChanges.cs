@@ -3,8 +3,10 @@ using Barnabas.Base;
 using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>Decides IncrementalAlterConfigs and AlterConfigs. Each resource succeeds or fails independently. Stateless.</summary>
@@ -81,6 +83,7 @@ public static class ConfigChanges
         var error = topicId is null
             ? ClusterMinIsr.Check(stateMachine, resource, changes, values)
             : ScheduleTopics.Apply(image, resource.Name, current, values);
+        error = error.IsNone ? MirrorChanges.Apply(image.Current, stateMachine.Settings.ClusterId, resource, current, values) : error;
         if (!error.IsNone)
         {
             return error;
@@ -88,7 +91,9 @@ public static class ConfigChanges
 
         var before = decision.Count;
         var changesMinIsr = false;
-        foreach (var key in changes.Select(change => change.Key).Union(values.Keys, StringComparer.Ordinal))
+        var mirrorKeys = current.Entries.Select(entry => entry.Key)
+            .Where(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal));
+        foreach (var key in changes.Select(change => change.Key).Union(values.Keys).Union(mirrorKeys))
         {
             var value = values.GetValueOrDefault(key);
             if (value != current.Find(key))
@@ -100,6 +105,12 @@ public static class ConfigChanges
                     decision.Add(ImageRecords.CreateBackup(id, key, value));
                 }
             }
+        }
+
+        if (topicId is not null && newTopicId is null && MirrorChanges.NeedsNewEpochs(current, values))
+        {
+            new LeaderElection(stateMachine.Image, stateMachine.Settings)
+                .BumpEpochs(stateMachine.Image.Topics.Find(resource.Name)!, decision);
         }
 
         // The ELR was computed with the old min.insync.replicas and is no longer valid.
@@ -121,9 +132,10 @@ public static class ConfigChanges
         changes.RemoveAll(change => IsBackup(resource, change));
         if (changes.TrueForAll(change => change.Value is not null))
         {
+            // Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.
             var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
             changes.AddRange(image.Configs.GetValues(resource).Entries
-                .Where(entry => !kept.Contains(entry.Key))
+                .Where(entry => !kept.Contains(entry.Key) && !entry.Key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal))
                 .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null)));
         }
 

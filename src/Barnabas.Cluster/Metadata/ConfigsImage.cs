@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Cluster.Metadata;
 
@@ -57,6 +58,22 @@ public sealed class ConfigsImage
 
     /// <summary>Returns the dynamic value of a key, or null.</summary>
     public string? Find(ConfigResource resource, string key) => GetValues(resource).Find(key);
+
+    /// <summary>Returns the settings of a topic that is or was a mirror topic, or null.</summary>
+    public MirrorTopicSettings? FindMirrorTopic(string topic) =>
+        MirrorTopicSettings.Read(GetValues(new ConfigResource(ConfigKind.Topic, topic)).Find);
+
+    /// <summary>Returns the topics that are or were mirror topics, in ordinal order.</summary>
+    public IEnumerable<(string Topic, MirrorTopicSettings Settings)> GetMirrorTopics()
+    {
+        foreach (var config in All)
+        {
+            if (config.Resource.Kind == ConfigKind.Topic && MirrorTopicSettings.Read(config.Values.Find) is { } settings)
+            {
+                yield return (config.Resource.Name, settings);
+            }
+        }
+    }
 
     /// <summary>
     /// Returns the resources whose configuration differs in <paramref name="after"/>, and the topics that became or ceased to be a target.

@@ -220,7 +220,8 @@ public sealed class LocalReplicas
             }
             else
             {
-                UpdateState(replica, ReplicaState.From(partition, replica.State.Config, _dependencies.NodeId), round);
+                // The settings change together with the leader epoch, because a promotion relies on the epoch to fence the old settings.
+                UpdateState(replica, ReplicaState.From(partition, GetConfig(topic.Name), _dependencies.NodeId), round);
                 if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
                     Placer.ReportDirectory(replica, partition);

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Flushing;
@@ -55,6 +56,7 @@ public sealed class Replica
         _highWatermark = NextHighWatermark();
         _publishedView = _log.Publish(_highWatermark);
         AttachSchedulerIfNeeded();
+        Mirror = state.Config.Mirror is null ? null : new MirrorLeader(this);
     }
 
     /// <summary>The shard that owns this replica.</summary>
@@ -89,6 +91,15 @@ public sealed class Replica
 
     /// <summary>The coordinator or scheduler of this partition, or null. Use only on the shard.</summary>
     public ReplicaStateMachine? StateMachine { get; private set; }
+
+    /// <summary>
+    /// The leader's side of mirroring, or null unless the topic is or was a mirror topic. Any thread may read the reference.
+    /// </summary>
+    public MirrorLeader? Mirror { get; private set; }
+
+    /// <summary>Whether every ISR member is known to have exactly this leader's log. Use only on the shard.</summary>
+    internal bool IsReplicated =>
+        _highWatermark == _log.LogEndOffset && Followers.GetCommittedEnd(_nodeId, _highWatermark, _state.Isr) == _highWatermark;
 
     /// <summary>Whether the shard will call <see cref="EndTurn"/> in its current turn. Use only on the shard.</summary>
     internal bool IsInTurn { get; set; }
@@ -163,6 +174,8 @@ public sealed class Replica
 
         AttachSchedulerIfNeeded();
         StateMachine?.OnStateChanged(state);
+        Mirror ??= state.Config.Mirror is null ? null : new MirrorLeader(this);
+        Mirror?.OnStateChanged(before);
         Touch();
     }
 
@@ -174,7 +187,8 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         StateMachine?.OnStateChanged(_state);
-        if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork)
+        Mirror?.OnStateChanged(_state);
+        if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork || Mirror is not null)
         {
             Touch();
         }
@@ -264,14 +278,15 @@ public sealed class Replica
     /// <summary>
     /// Advances the log start offset to <paramref name="offset"/>, or to the high watermark if it is -1, and publishes the new view. Call
     /// on the shard. Besides the errors of <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER until a new leader knows its high
-    /// watermark, POLICY_VIOLATION if the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or KAFKA_STORAGE_ERROR.
+    /// watermark, POLICY_VIOLATION for a mirror topic or if the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or KAFKA_STORAGE_ERROR.
     /// </summary>
     public (ErrorCode Error, long LowWatermark) DeleteRecords(long offset)
     {
         Shard.Loop.CheckOwned();
         PublishStaged();
         var error = CheckLeader(-1);
-        if (error == ErrorCode.None && !_state.Config.Cleanup.HasFlag(CleanupPolicy.Delete))
+        if (error == ErrorCode.None
+            && (!_state.Config.Cleanup.HasFlag(CleanupPolicy.Delete) || _state.Config.Mirror is { IsReadOnly: true }))
         {
             error = ErrorCode.PolicyViolation;
         }
@@ -388,10 +403,11 @@ public sealed class Replica
         try
         {
             Shard.Health.Write(_log, Shard.Loop);
+            _log.ApplyPromotion(Shard.Loop.NowWallMs);
             var highWatermark = NextHighWatermark();
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
             _highWatermark = highWatermark;
-            _publishedView = _log.Publish(highWatermark, Following.LogStartOffset);
+            _publishedView = _log.Publish(highWatermark, Math.Max(Following.LogStartOffset, Mirror?.SourceStartOffset ?? 0));
         }
         catch (IOException e)
         {
@@ -537,6 +553,19 @@ public sealed class Replica
     }
 
     /// <summary>
+    /// Returns whether the log can be truncated now. Otherwise, a job or the shared journal uses its files, and the caller retries soon.
+    /// </summary>
+    internal bool PrepareTruncation()
+    {
+        if (_log.IsInJournal)
+        {
+            Shard.Journal!.Shared.RequestDrain();
+        }
+
+        return !Flushes.HasJobs && !_log.IsInJournal;
+    }
+
+    /// <summary>
     /// Like <see cref="Fail"/>, but first writes the staged batches, because a new replica object takes over the log. Call on the shard.
     /// </summary>
     public void Retire(ReplicaFailure failure)
@@ -568,6 +597,11 @@ public sealed class Replica
     private bool CanAppend(PartitionAppend part)
     {
         part.Error = CheckLeader(-1);
+        if (part.Error == ErrorCode.None && Mirror?.Admit(part) == false)
+        {
+            return false;
+        }
+
         if (part.Error == ErrorCode.None && part.Committed && !_state.HasMinIsr)
         {
             part.Error = ErrorCode.NotEnoughReplicas;

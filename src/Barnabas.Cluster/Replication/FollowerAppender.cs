@@ -69,9 +69,12 @@ internal sealed class FollowerAppender(Replica replica)
         // If the leader's log starts after the common prefix, the local records cannot be verified and are not needed, so discard the whole
         // log.
         var leaderStartOffset = response.LogStartOffset;
+
+        // A failback truncates committed records, for which this replica's cleaner may already have removed earlier ones.
+        var isCleanedBeyondEnd = replica.State.Config.Mirror is not null && view.FirstDirtyOffset > end;
         return Change(response, log =>
         {
-            if (end <= leaderStartOffset)
+            if (end <= leaderStartOffset || isCleanedBeyondEnd)
             {
                 log.TruncateFully(leaderStartOffset, replica.Shard.Loop.NowWallMs);
             }
@@ -113,12 +116,7 @@ internal sealed class FollowerAppender(Replica replica)
         replica.Shard.Loop.CheckOwned();
         replica.PublishStaged();
         var error = Validate(response);
-        if (error == ErrorCode.None && replica.Log.IsInJournal)
-        {
-            replica.Shard.Journal!.Shared.RequestDrain();
-        }
-
-        error = error == ErrorCode.None && (replica.Flushes.HasJobs || replica.Log.IsInJournal) ? ErrorCode.ReplicaNotAvailable : error;
+        error = error == ErrorCode.None && !replica.PrepareTruncation() ? ErrorCode.ReplicaNotAvailable : error;
         if (error != ErrorCode.None)
         {
             return error;

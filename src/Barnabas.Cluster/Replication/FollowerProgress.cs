@@ -50,6 +50,12 @@ internal sealed class FollowerProgress(Replica replica)
             return new FollowerFetchResult(error, null);
         }
 
+        if (replica.Mirror is { MustTruncate: true })
+        {
+            // A position in the part that is about to be truncated would later count as progress.
+            return new FollowerFetchResult(ErrorCode.NotLeaderOrFollower, null);
+        }
+
         // A leader that was elected in this turn has not published its epoch yet.
         replica.PublishStaged();
         var view = replica.View;

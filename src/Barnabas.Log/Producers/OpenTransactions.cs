@@ -69,6 +69,8 @@ internal sealed class OpenTransactions
     /// <summary>Returns what the last stable offset will be when the log is replicated up to <paramref name="logEndOffset"/>.</summary>
     internal long FirstOpenOffset(long logEndOffset) => _open.Count > 0 ? _open[0].FirstOffset : logEndOffset;
 
+    internal void ClearOpen() => _open.Clear();
+
     internal void Clear()
     {
         _open.Clear();

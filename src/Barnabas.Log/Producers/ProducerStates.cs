@@ -95,6 +95,13 @@ internal sealed class ProducerStates
         Transactions.Clear();
     }
 
+    /// <summary>Removes all producers. Transactions whose markers are not yet replicated still hold back the last stable offset.</summary>
+    internal void ForgetAll()
+    {
+        _entries.Clear();
+        Transactions.ClearOpen();
+    }
+
     /// <summary>Removes expired producers, except those with an open transaction.</summary>
     internal void Expire(long nowMs, long expirationMs)
     {

@@ -96,8 +96,9 @@ internal sealed class LogLoader(LogOpenRequest request)
         var segments = _segments.ToArray();
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
         FaultPoint.Here("recover.before-producers");
+        var promotedEnd = request.Config.Mirror?.GetPromotedEnd(request.Partition.Partition) ?? -1;
         var producers = ProducerReplay.Load(
-            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, snapshots, OnAborted, _rebuilt.Add);
+            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, promotedEnd, snapshots, OnAborted, _rebuilt.Add);
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
         var highWatermark = Math.Clamp(request.HighWatermark, logStart, _logEnd);

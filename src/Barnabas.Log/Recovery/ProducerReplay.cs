@@ -13,12 +13,14 @@ internal static class ProducerReplay
     /// Invalid snapshots are deleted, removed from <paramref name="snapshots"/> and reported to <paramref name="onInvalid"/>. Without that
     /// list, the directory is read. Replayed abort markers are reported to <paramref name="onAborted"/>. No producer expires here: the wall
     /// clock may have jumped while the log was closed, and a producer that received no response retries with its old sequence.
+    /// All producers are forgotten at <paramref name="promotedEnd"/>, unless it is -1.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
         ReadOnlySpan<Segment> segments,
         long maxSnapshotOffset,
         long endOffset,
+        long promotedEnd,
         List<long>? snapshots = null,
         Action<Segment, AbortedTransaction>? onAborted = null,
         Action<string>? onInvalid = null)
@@ -26,15 +28,14 @@ internal static class ProducerReplay
         var states = new ProducerStates();
         snapshots ??= FindSnapshots(disk.List(segments[0].Directory));
         var from = LoadSnapshot(disk, segments[0], snapshots, maxSnapshotOffset, states, onInvalid);
-        for (var i = 0; i < segments.Length && segments[i].BaseOffset < endOffset; i++)
+        if (from <= promotedEnd && promotedEnd <= endOffset)
         {
-            var segmentEnd = i + 1 < segments.Length ? segments[i + 1].BaseOffset : long.MaxValue;
-            if (segmentEnd > from && from < endOffset)
-            {
-                Replay(segments[i], from, endOffset, states, onAborted);
-            }
+            Replay(segments, from, promotedEnd, states, onAborted);
+            states.ForgetAll();
+            from = promotedEnd;
         }
 
+        Replay(segments, from, endOffset, states, onAborted);
         return states;
     }
 
@@ -92,6 +93,19 @@ internal static class ProducerReplay
         }
 
         return 0;
+    }
+
+    private static void Replay(
+        ReadOnlySpan<Segment> segments, long from, long endOffset, ProducerStates states, Action<Segment, AbortedTransaction>? onAborted)
+    {
+        for (var i = 0; i < segments.Length && segments[i].BaseOffset < endOffset; i++)
+        {
+            var segmentEnd = i + 1 < segments.Length ? segments[i + 1].BaseOffset : long.MaxValue;
+            if (segmentEnd > from && from < endOffset)
+            {
+                Replay(segments[i], from, endOffset, states, onAborted);
+            }
+        }
     }
 
     private static void Replay(

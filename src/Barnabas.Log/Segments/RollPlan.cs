@@ -12,6 +12,11 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
 
     internal readonly long BaseOffset => baseOffset;
 
+    internal readonly bool IsEmpty => SizeBytes == 0;
+
+    /// <summary>Whether the next batch needs a new segment regardless of the limits.</summary>
+    internal bool IsRollRequested { get; set; }
+
     /// <summary>The segment size, including staged batches.</summary>
     private int SizeBytes { get; set; }
 
@@ -26,7 +31,7 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
     /// overflow.
     /// </summary>
     internal readonly bool MustRoll(LogConfig config, int sizeBytes, long lastOffset, long maxTimestampMs, long nowMs) =>
-        lastOffset - baseOffset > int.MaxValue
+        IsRollRequested || lastOffset - baseOffset > int.MaxValue
         || (SizeBytes > 0 && ((long)SizeBytes + sizeBytes > config.SegmentBytes
             || AgeMs(maxTimestampMs, nowMs) > config.RollMs - JitterMs(config)));
 

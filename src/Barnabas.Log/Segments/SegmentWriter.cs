@@ -64,6 +64,21 @@ internal sealed class SegmentWriter
         _roll.Add(bytes.Length, offsets.MaxTimestampMs);
     }
 
+    /// <summary>
+    /// Makes the next batch start a segment with a snapshot of <paramref name="producers"/>, which replaces any older snapshot.
+    /// </summary>
+    internal void StartSegmentWithNextBatch(ProducerStates producers)
+    {
+        if (_roll.IsEmpty)
+        {
+            _backlog.AddSnapshot(Active.BaseOffset, ProducerSnapshot.ToBytes(producers));
+        }
+        else
+        {
+            _roll.IsRollRequested = true;
+        }
+    }
+
     /// <summary>Records a transaction that a staged marker aborted.</summary>
     internal void StageAborted(in AbortedTransaction aborted) => _staged.AddAborted(aborted);
 

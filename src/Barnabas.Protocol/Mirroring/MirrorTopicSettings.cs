@@ -33,6 +33,15 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
     /// <summary>A time at which no partition of a compacted topic had lag, in milliseconds since the Unix epoch, or 0.</summary>
     public long CaughtUpMs { get; init; }
 
+    /// <summary>Whether clients cannot write to the topic.</summary>
+    public bool IsReadOnly => State != MirrorState.Promoted;
+
+    /// <summary>Returns a partition's entry of <see cref="Ends"/>, or -1.</summary>
+    public long GetEnd(int partition) => partition < Ends.Count ? Ends[partition] : -1;
+
+    /// <summary>Returns a partition's entry of <see cref="PromotedEnds"/>, or -1.</summary>
+    public long GetPromotedEnd(int partition) => partition < PromotedEnds.Count ? PromotedEnds[partition] : -1;
+
     /// <summary>Reads the settings. Returns null for an ordinary topic, or if the name, source or state is missing or invalid.</summary>
     /// <param name="find">Returns the value of a topic key, or null.</param>
     public static MirrorTopicSettings? Read(Func<string, string?> find) =>

@@ -135,7 +135,7 @@ internal sealed class MirrorCreateCommand
 
         return new()
         {
-            [MirrorKeys.Topics] = parsed.GetValue(_topics) is var topics && MirrorPatterns.Split(topics!).Length > 0 ? topics
+            [MirrorKeys.Topics] = parsed.GetValue(_topics) is var topics && MirrorKeys.SplitPatterns(topics!).Any() ? topics
                 : throw new ArgumentException($"the value of {_topics.Name} is empty; '.*' selects all topics"),
             [MirrorKeys.Exclude] = parsed.GetValue(_exclude), [MirrorKeys.Groups] = parsed.GetValue(_groups),
             [MirrorKeys.Acls] = parsed.GetValue(_acls) ? "true" : null,
@@ -152,7 +152,7 @@ internal sealed class MirrorCreateCommand
         var (source, patterns) = (connection.Source, parsed.GetValue(_topics)!);
         var (includes, excludes) = (MirrorPatterns.CreateMatcher(patterns), MirrorPatterns.CreateMatcher(parsed.GetValue(_exclude) ?? ""));
         var topics = source.Topics.Select(topic => topic.Name).Where(topic => includes(topic) && !excludes(topic)).ToList();
-        var unmatched = MirrorPatterns.Split(patterns)
+        var unmatched = MirrorKeys.SplitPatterns(patterns)
             .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(MirrorPatterns.CreateMatcher(pattern).Invoke))
             .Select(pattern => DescribeUnmatched(pattern, source)).ToList();
         PlanOutput.Reject(source.FindProblems((await admin.Cluster.DescribeBrokersAsync(token).ConfigureAwait(false)).Id, topics));

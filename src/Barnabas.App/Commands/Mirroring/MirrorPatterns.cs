@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Groups.Consumer.Patterns;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -10,7 +11,7 @@ internal static class MirrorPatterns
     /// <summary>Returns a predicate for whole names. An empty list matches nothing.</summary>
     public static Predicate<string> CreateMatcher(string patterns)
     {
-        var matchers = Split(patterns).Select(pattern => TopicPattern.Compile(pattern).CreateMatcher()).ToList();
+        var matchers = MirrorKeys.SplitPatterns(patterns).Select(pattern => TopicPattern.Compile(pattern).CreateMatcher()).ToList();
         return name => matchers.Exists(matches => matches(name));
     }
 
@@ -18,7 +19,7 @@ internal static class MirrorPatterns
     /// <exception cref="ArgumentException">A pattern is invalid.</exception>
     public static Predicate<string> Parse(string option, string patterns)
     {
-        foreach (var pattern in Split(patterns))
+        foreach (var pattern in MirrorKeys.SplitPatterns(patterns))
         {
             if (TopicPattern.Validate(pattern) is { } error)
             {
@@ -29,7 +30,4 @@ internal static class MirrorPatterns
 
         return CreateMatcher(patterns);
     }
-
-    public static string[] Split(string patterns) =>
-        patterns.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 }

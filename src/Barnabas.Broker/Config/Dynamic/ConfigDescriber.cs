@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
@@ -34,7 +35,7 @@ public static class ConfigDescriber
         {
             if (ConfigTable.Broker.Find(name) is null && (names is null || names.Contains(name)))
             {
-                entries.Add(BrokerEntry(config, name, ConfigLoader.Find(name)));
+                entries.Add(BrokerEntry(config, name, DynamicKeys.Find(name)));
             }
         }
 
@@ -49,7 +50,7 @@ public static class ConfigDescriber
         {
             if (names is null || names.Contains(name))
             {
-                var key = ConfigLoader.Find(name);
+                var key = DynamicKeys.Find(name);
                 var shown = GetDisplayValue(key, value);
                 var source = ConfigSource.DynamicDefaultBroker;
                 entries.Add(new ConfigEntry(name, shown, IsReadOnly(key), source, [new ConfigSynonym(name, shown, source)], key));
@@ -73,6 +74,15 @@ public static class ConfigDescriber
 
             var synonyms = Synonyms(config, key, overrideValue, ConfigSource.DynamicTopic);
             entries.Add(Entry(key, topic.Value(key.Name), synonyms));
+        }
+
+        foreach (var (name, value) in topic.Overrides)
+        {
+            if (MirrorTopicSettings.GetBaseKey(name) != name && (names is null || names.Contains(name)))
+            {
+                entries.Add(Entry(
+                    ConfigTable.FindTopicKey(name)! with { Name = name }, value, [new(name, value, ConfigSource.DynamicTopic)]));
+            }
         }
 
         return entries;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Cluster.Controller;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
@@ -30,7 +31,7 @@ public static class ConfigEdits
     {
         foreach (var (name, value) in values)
         {
-            var problem = ConfigTable.Topic.TryFind(name, out var key)
+            var problem = ConfigTable.FindTopicKey(name) is { } key
                 ? ConfigRules.Validate(key, value) : $"Unknown topic config name: {name}";
             if (problem is not null)
             {
@@ -75,6 +76,8 @@ public static class ConfigEdits
 
         var changed = edits.Where(edit => edit.Kind != ConfigChangeKind.Delete).Select(edit => edit.Key);
         var problem = ValidateBroker(broker, isClusterWide, isLocal, changed, result.Values!)
+            ?? edits.Select(edit => MirrorKeys.ParseBrokerKey(edit.Key)?.Mirror).OfType<string>().Distinct()
+                .Select(mirror => MirrorConfigRules.ValidateMirror(mirror, result.Values!)).FirstOrDefault(found => found is not null)
             ?? FindNewConflict(broker, isClusterWide, result.Values!);
         return problem is null ? result : Failed(ErrorCode.InvalidRequest, problem);
     }
@@ -205,6 +208,8 @@ public static class ConfigEdits
         {
             var value = values[name];
             var problem = DynamicKeys.ValidateScope(name, isClusterWide)
+                ?? (name.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
+                    ? MirrorConfigRules.ValidateKey(name, value, isClusterWide) : null)
                 ?? (ConfigLoader.Find(name) is { } key
                     ? ConfigRules.Validate(key, value) ?? ValidateDynamicChange(broker, isLocal, key, value) : null)
                 ?? SafetyCriticalKeys.Validate(name, value);

@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
@@ -7,6 +8,11 @@ internal static class DynamicKeys
 {
     /// <summary>The only keys with a listener prefix that may be set cluster-wide.</summary>
     private static readonly string[] ClusterWideListenerKeys = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
+
+    /// <summary>Returns the declaration of a broker key or of a mirror's key, which exists only dynamically; otherwise null.</summary>
+    public static ConfigKey? Find(string name) => MirrorKeys.ParseBrokerKey(name) is var (_, key)
+        ? MirrorConfigRules.FindKey(key) is { } found ? found with { Name = name } : null
+        : ConfigLoader.Find(name);
 
     /// <summary>Returns Kafka's error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
     /// <param name="name">The key, with any prefixes.</param>

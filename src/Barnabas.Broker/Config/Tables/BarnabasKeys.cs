@@ -85,5 +85,21 @@ internal static class BarnabasKeys
             The time between two checks of a held record, and between its last check and parking.
         barnabas.schedule.check.attempts | int | 15 | - | [1,...,32767]
             The number of checks after which a held record is parked.
+        barnabas.mirror.name | string | null | -
+            The mirror that the topic belongs to. The mirror and its commands set this key and the other mirror keys.
+        barnabas.mirror.source | string | null | -
+            The cluster ID and topic ID of a mirror topic's source, separated by a slash.
+        barnabas.mirror.state | string | null | - | [mirroring, paused, failed, truncating, promoting, promoted]
+            The state of a mirror topic. The topic is read-only until it is promoted.
+        barnabas.mirror.reason | string | null | -
+            Why a mirror topic has failed.
+        barnabas.mirror.forced | boolean | false | -
+            Whether a promotion proceeds if the source does not respond.
+        barnabas.mirror.ends | string | null | -
+            For each partition, the offset below which a promoted or truncating topic has the same records as its source.
+        barnabas.mirror.promoted.ends | string | null | -
+            For each partition of a promoted topic, the first offset that local producers write.
+        barnabas.mirror.caught.up.ms | long | 0 | - | [0,...]
+            A time at which a mirror topic had no lag, in milliseconds since the Unix epoch.
         """u8;
 }

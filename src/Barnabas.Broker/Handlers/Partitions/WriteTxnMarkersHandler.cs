@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
+using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;

@@ -131,6 +131,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
                 family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
             .. PartitionFamilies.LeaderMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
             text => ScheduleFamilies.Write(text, led),
+            text => MirrorFamilies.Write(text, led, dependencies.Clock),
             .. GroupFamilies.GetWriters(groups),
         ];
     }

@@ -20,6 +20,8 @@ internal static class ClusterRules
                 ErrorCode.GroupAuthorizationFailed,
             StatisticsKind.UnreadRecords when !permissions.Authorize(AclOperationCode.ClusterAction) =>
                 ErrorCode.ClusterAuthorizationFailed,
+            StatisticsKind.Mirrors when !permissions.IsAllowed(AclOperationCode.ClusterAction)
+                && !permissions.Authorize(AclOperationCode.Describe) => ErrorCode.ClusterAuthorizationFailed,
             _ => ErrorCode.None,
         };
         return error == ErrorCode.None

@@ -48,7 +48,7 @@ internal static class ConfigAuthorizationRules
     {
         var denied = Denials.RemoveWithMessages(request.Resources, resource => AuthorizeAlter(
             permissions, resource.ResourceType, resource.ResourceName, resource.Configs
-                .Where(config => config.ConfigOperation != (sbyte)ConfigChangeKind.Delete).Select(config => (config.Name, config.Value))));
+                .Select(config => (config.Name, config.ConfigOperation == (sbyte)ConfigChangeKind.Delete ? null : config.Value))));
         return denied.Count == 0
             ? RequestAuthorization.Allowed
             : RequestAuthorization.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
@@ -61,10 +61,11 @@ internal static class ConfigAuthorizationRules
             })));
     }
 
-    // Returns the message for a denial, or null.
+    // Returns the message for a denial, or null. A null value deletes its key.
     private static string? AuthorizeAlter(Permissions permissions, sbyte type, string name, IEnumerable<(string, string?)> settings) =>
         !Authorize(permissions, AclOperationCode.AlterConfigs, type, name) ? Denials.GetMessage(GetErrorCode(type))
-        : (ConfigKind)type == ConfigKind.Topic ? ScheduleRules.AuthorizeSettings(permissions, name, settings)
+        : (ConfigKind)type == ConfigKind.Topic
+            ? ScheduleRules.AuthorizeSettings(permissions, name, settings) ?? MirrorRules.AuthorizeSettings(permissions, name, settings)
         : null;
 
     // An unknown resource type is allowed here, because the handler rejects it.

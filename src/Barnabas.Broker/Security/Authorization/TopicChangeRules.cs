@@ -22,7 +22,8 @@ internal static class TopicChangeRules
             : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
         var messages = denied.ConvertAll(topic => (Item: topic, Message: "Authorization failed."));
         messages.AddRange(Denials.RemoveWithMessages(request.Topics,
-            topic => ScheduleRules.AuthorizeSettings(permissions, null, topic.Configs.Select(config => (config.Name, config.Value)))));
+            topic => ScheduleRules.AuthorizeSettings(permissions, null, topic.Configs.Select(config => (config.Name, config.Value)))
+                ?? MirrorRules.AuthorizeSettings(permissions, topic.Name, topic.Configs.Select(config => (config.Name, config.Value)))));
         return RequestAuthorization.WithAmendment<CreateTopicsResponse>(response =>
         {
             foreach (var topic in response.Topics)

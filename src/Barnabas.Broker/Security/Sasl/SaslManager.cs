@@ -207,5 +207,6 @@ internal sealed class SaslManager
         return token;
     }
 
-    private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
+    /// <summary>Returns an unpredictable nonce for SCRAM.</summary>
+    public static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
 }

@@ -53,16 +53,24 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
         };
     }
 
+    /// <summary>Reads the keys that clients have too. <paramref name="find"/> returns a key's value, or null if it is empty.</summary>
+    public static TlsSettings Read(Func<string, string?> find)
+    {
+        var inline = find("ssl.keystore.certificate.chain") is { } chain ? chain + "\n" + find("ssl.keystore.key") : null;
+        return new TlsSettings(
+            Store(find("ssl.keystore.location"), inline, find("ssl.keystore.password"), find("ssl.key.password")),
+            Store(find("ssl.truststore.location"), find("ssl.truststore.certificates"), find("ssl.truststore.password"), null),
+            find("ssl.enabled.protocols") ?? "", find("ssl.cipher.suites") ?? "")
+        {
+            VerifiesHostName = find("ssl.endpoint.identification.algorithm") is not null,
+        };
+    }
+
     private static TlsSettings Read(BrokerConfig config, string listener)
     {
         string? Text(string key) => GetListenerValue(config, listener, key) is { Length: > 0 } text ? text : null;
-        var inline = Text("ssl.keystore.certificate.chain") is { } chain ? chain + "\n" + Text("ssl.keystore.key") : null;
-        return new TlsSettings(
-            Store(Text("ssl.keystore.location"), inline, Text("ssl.keystore.password"), Text("ssl.key.password")),
-            Store(Text("ssl.truststore.location"), Text("ssl.truststore.certificates"), Text("ssl.truststore.password"), null),
-            Text("ssl.enabled.protocols") ?? "", Text("ssl.cipher.suites") ?? "")
+        return Read(Text) with
         {
-            VerifiesHostName = Text("ssl.endpoint.identification.algorithm") is not null,
             AllowsOtherSubject = bool.Parse(Text("ssl.allow.dn.changes")!),
             AllowsOtherNames = bool.Parse(Text("ssl.allow.san.changes")!),
         };

@@ -127,6 +127,15 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         return partition.Apply(change);
     }
 
+    /// <summary>Bumps the leader epoch of every partition of a topic, and keeps the leaders.</summary>
+    public void BumpEpochs(TopicImage topic, Decision<MetadataRecord> decision)
+    {
+        for (var i = 0; i < topic.Partitions.Length; i++)
+        {
+            Add(topic, i, new PartitionChangeRecord { Leader = topic.Partitions[i].Leader }, decision);
+        }
+    }
+
     /// <summary>Whether the broker is active and its replica is online.</summary>
     public bool CanLead(PartitionImage partition, int id) =>
         image.IsActive(id) && image.Brokers.Find(id)!.IsDirectoryOnline(partition.GetDirectory(id));

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
@@ -72,6 +73,11 @@ public static class PartitionCreation
         {
             return new ApiError(ErrorCode.InvalidPartitions,
                 $"The topic {requested.Name} currently has {count} partition(s); {requested.Count} would not be an increase.");
+        }
+
+        if (MirrorChanges.CheckGrowth(stateMachine.Image, requested.Name) is { IsNone: false } rejection)
+        {
+            return rejection;
         }
 
         var growing = FindGrowing(requestImage.Current, requested.Name, requested.Count);

@@ -215,6 +215,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             return TryOnDestination(move, () => move.Copy.Log.TruncateFully(view.LogEndOffset, dependencies.Loop.NowWallMs));
         }
 
+        // The settings are read after the batches, so they include a promotion that the batches follow.
+        move.Copy.Log.Config = move.Source.State.Config;
         var before = move.Copy.View.SizeBytes;
         var isValid = true;
         if (!isRead || (TryOnDestination(move, () => isValid = move.Copy.Write(source(), dependencies.Loop.NowWallMs)) && isValid))

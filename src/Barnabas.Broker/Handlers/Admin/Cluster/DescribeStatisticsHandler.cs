@@ -2,16 +2,18 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Metrics.Statistics;
+using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Returns this broker's history, rates, lag or connections to the console, or unread records to another broker.</summary>
+/// <summary>Returns this broker's history, rates, lag, connections or mirrors to a client, or unread records to another broker.</summary>
 /// <param name="statistics">The broker's statistics.</param>
+/// <param name="mirrors">The broker's mirrors.</param>
 /// <param name="lookups">A loop that may block.</param>
-internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Loop lookups)
+internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, BrokerMirrors mirrors, Loop lookups)
     : MessageHandler<DescribeStatisticsRequest>(ApiKey.DescribeStatistics)
 {
     private const int MaxPoints = 1000, MaxStepMs = 3_600_000;
@@ -43,6 +45,9 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Loo
             case StatisticsKind.UnreadRecords when message.Positions.Count <= RemoteLeaders.MaxPositions:
                 request.ExemptIfBroker();
                 lookups.Post(new ActionTask(() => request.Complete(FindUnread(message))));
+                break;
+            case StatisticsKind.Mirrors:
+                mirrors.Describe(message.Name, Respond);
                 break;
             default:
                 request.Complete(new DescribeStatisticsResponse { ErrorCode = ErrorCode.InvalidRequest });

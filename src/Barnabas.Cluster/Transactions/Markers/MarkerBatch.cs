@@ -1,10 +1,10 @@
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
 
-namespace Barnabas.Broker.Coordinators;
+namespace Barnabas.Cluster.Transactions.Markers;
 
 /// <summary>Builds the control batch that ends a transaction on a partition. Stateless.</summary>
-internal static class MarkerBatch
+public static class MarkerBatch
 {
     /// <summary>Returns the batch, which the caller must dispose. The append sets its offset and leader epoch.</summary>
     public static ByteWriter Create(long producerId, short producerEpoch, bool isCommit, int coordinatorEpoch, long nowMs)

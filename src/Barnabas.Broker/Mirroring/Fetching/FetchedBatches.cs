@@ -1,0 +1,39 @@
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Broker.Mirroring.Fetching;
+
+/// <summary>The complete batches at the start of a partition's fetched bytes, whose last batch may be truncated. Immutable.</summary>
+/// <param name="Length">The size of the batches.</param>
+/// <param name="Last">The header of the last batch, or null if there is none.</param>
+/// <param name="HasRemovedRecords">Whether the source's cleaner has removed a record before the end of the last batch.</param>
+/// <param name="HasOldFormat">Whether the bytes after the batches have magic 0 or 1.</param>
+internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? Last, bool HasRemovedRecords, bool HasOldFormat)
+{
+    /// <summary>Reads the headers of batches that should start at <paramref name="offset"/>. The append validates the contents.</summary>
+    public static FetchedBatches Read(ReadOnlySpan<byte> bytes, long offset)
+    {
+        var batches = default(FetchedBatches);
+        while (RecordBatchHeader.TryRead(bytes[batches.Length..], out var header) && header.SizeBytes <= bytes.Length - batches.Length)
+        {
+            batches = new FetchedBatches(
+                batches.Length + (int)header.SizeBytes, header,
+                batches.HasRemovedRecords || header.BaseOffset > offset || header.RecordCount <= header.LastOffsetDelta, false);
+            offset = header.NextOffset;
+        }
+
+        var hasOldFormat = RecordBatchHeader.TryReadSize(bytes[batches.Length..], out _, out var magic) && magic is 0 or 1;
+        return batches with { HasOldFormat = hasOldFormat };
+    }
+
+    /// <summary>
+    /// Returns whether a local batch is a copy of the source's batch. Each cluster compacts on its own, which changes a batch's checksum
+    /// but not its offsets and producer.
+    /// </summary>
+    public static bool AreSame(in RecordBatchHeader local, in RecordBatchHeader source) =>
+        (local.BaseOffset, local.LastOffset) == (source.BaseOffset, source.LastOffset) && (local.Crc == source.Crc
+            || ((IsRewritten(local) || IsRewritten(source))
+                && (local.ProducerId, local.ProducerEpoch, local.BaseSequence, local.IsControl)
+                == (source.ProducerId, source.ProducerEpoch, source.BaseSequence, source.IsControl)));
+
+    private static bool IsRewritten(in RecordBatchHeader header) => header.RecordCount <= header.LastOffsetDelta || header.HasDeleteHorizon;
+}

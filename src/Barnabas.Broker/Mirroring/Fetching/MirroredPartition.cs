@@ -1,0 +1,378 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Mirroring;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Log.Lookups;
+using Barnabas.Messages;
+using Barnabas.Messages.Views;
+using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Broker.Mirroring.Fetching;
+
+/// <summary>
+/// A partition that this broker leads and fetches from the source. After every interruption, it fetches its last batch again, and continues
+/// only if the source still has that batch. Owned by the source's loop.
+/// </summary>
+internal sealed class MirroredPartition
+{
+    /// <summary>The error for a missing permission.</summary>
+    public const string Unauthorized = "the mirror's principal needs the Read permission on the source topic";
+
+    private const long ShortRetryMs = 5, InitialBackoffMs = 25, MaxBackoffMs = 1_000, Earliest = -2;
+
+    /// <summary>
+    /// Each attempt takes the metadata from another source broker, so a single outdated broker cannot fail the partition.
+    /// </summary>
+    private const int AttemptsBeforeFailure = 3;
+
+    /// <summary>The number of attempts after which a lower source leader epoch is accepted, as after a restore from a backup.</summary>
+    private const int AttemptsBeforeOlderEpoch = 30;
+
+    /// <summary>After a response of this size, the partition waits for its followers, so that they stay in the ISR.</summary>
+    private const int LargeResponseBytes = 1 << 20;
+
+    private readonly MirrorFetchers _owner;
+    private readonly Replica _replica;
+    private readonly MirrorAppendTask _task;
+    private readonly LoopTimer _retryTimer, _followersTimer;
+    private MirrorFetcher? _fetcher, _appendingFetcher;
+    private RecordBatchHeader? _last;
+    private FetchedBatches _appending;
+
+    // The local log end offset; the fetch offset, which is lower while verifying; the end that the followers must reach.
+    private long _end = -1, _offset, _awaitedEnd;
+    private long _sourceEnd = -1, _sourceStart, _copyStartMs;
+    private int _lastEpoch = -1, _leaderEpoch = -1, _errorCount, _mismatchCount;
+    private bool _isBusy;
+
+    public MirroredPartition(MirrorAssignment assignment, MirrorFetchers owner)
+    {
+        (_owner, _replica, _copyStartMs) = (owner, assignment.Replica, owner.Loop.NowWallMs);
+        Key = (assignment.SourceTopicId, _replica.Partition.Partition);
+        var appended = new Action(OnAppended);
+        _task = new MirrorAppendTask(_replica, assignment.LeaderEpoch, () => owner.Loop.Post(new ActionTask(appended)));
+        _retryTimer = new LoopTimer(owner.Loop, Prepare);
+        _followersTimer = new LoopTimer(owner.Loop, ContinueIfReplicated);
+    }
+
+    /// <summary>The partition's key in the source.</summary>
+    public (Uuid TopicId, int Partition) Key { get; }
+
+    public string Topic => _replica.Partition.Topic;
+
+    public bool IsStopped { get; private set; }
+
+    /// <summary>Whether the partition belongs in the next fetch request.</summary>
+    public bool IsReady => _fetcher is not null && !_isBusy;
+
+    public SourcePosition Position => new(_offset, _lastEpoch, _leaderEpoch);
+
+    private MirrorProgress Progress => _replica.Mirror!.Progress;
+
+    private bool IsVerifying => _offset < _end;
+
+    private bool IsCompacted => _replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
+
+    /// <summary>Reads the end of the local log once the replica leads, and then looks up the source's leader.</summary>
+    public void Prepare()
+    {
+        if (_replica.CheckLeader(_task.LeaderEpoch) != ErrorCode.None || _replica.State.Config.Mirror?.State != MirrorState.Mirroring
+            || _replica.Mirror is not { Progress.Failure: null } || _appendingFetcher is not null)
+        {
+            BackOff();
+            return;
+        }
+
+        _owner.Background.Post(new ActionTask(() =>
+        {
+            var end = _replica.View.LogEndOffset;
+            var isRead = TryReadLastBatch(end, out var last);
+            _owner.Loop.Post(new ActionTask(() =>
+            {
+                if (!isRead)
+                {
+                    BackOff();
+                }
+                else if (!IsStopped)
+                {
+                    // An empty batch without a producer proves nothing, and may exist only in this cluster.
+                    _last = last is { RecordCount: 0, HasProducerId: false } ? null : last;
+                    (_lastEpoch, _end, _offset, _sourceEnd) = (end == _end ? _lastEpoch : -1, end, _last is null ? end : end - 1, -1);
+                    _owner.Place(this);
+                }
+            }));
+        }));
+    }
+
+    /// <summary>Returns whether the source has already reported a later leader.</summary>
+    public bool IsOutdated(int leaderEpoch) => leaderEpoch < _leaderEpoch && _errorCount < AttemptsBeforeOlderEpoch;
+
+    /// <summary>Starts fetching from the source's leader.</summary>
+    public void Join(MirrorFetcher fetcher, int leaderEpoch)
+    {
+        (_fetcher, _leaderEpoch, _isBusy, _sourceStart) = (fetcher, leaderEpoch, false, 0);
+        fetcher.Add(this);
+    }
+
+    /// <summary>Leaves the fetcher, and starts again after a backoff.</summary>
+    public void Retry(string? reason)
+    {
+        Progress.Error = reason ?? Progress.Error;
+        Leave();
+        BackOff();
+    }
+
+    public void Stop()
+    {
+        IsStopped = true;
+        _retryTimer.Cancel();
+        _replica.Mirror?.Progress.Error = null;
+        Leave();
+    }
+
+    /// <summary>Handles a response that has no change for this partition.</summary>
+    public void OnUnchanged()
+    {
+        if (_sourceEnd >= 0)
+        {
+            Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs);
+        }
+    }
+
+    /// <summary>Handles the partition's part of a response.</summary>
+    public unsafe void OnResponse(in FetchResponseCursor response, BytePiece records)
+    {
+        if (response.Error == ErrorCode.OffsetOutOfRange)
+        {
+            RequestLogStart();
+        }
+        else if (response.Error != ErrorCode.None)
+        {
+            Retry(response.Error == ErrorCode.TopicAuthorizationFailed ? Unauthorized
+                : $"the source responded with {response.Error.ProtocolName()} for partition {Key.Partition}");
+        }
+        else if (response.DivergingEpoch >= 0)
+        {
+            OnDiverged(Math.Min(response.DivergingEndOffset, _end - 1));
+        }
+        else if ((IsVerifying ? Verify(records.Span, response.HighWatermark) : 0) is >= 0 and var known)
+        {
+            Append(response, new BytePiece(records.Pointer + known, records.Length - known));
+        }
+    }
+
+    /// <summary>
+    /// Compares the first fetched batch with the last local one. Returns the bytes to skip, or -1 to ignore the response.
+    /// </summary>
+    private int Verify(ReadOnlySpan<byte> records, long sourceEnd)
+    {
+        if (!RecordBatchHeader.TryRead(records, out var first) || first.SizeBytes > records.Length)
+        {
+            Progress.Error = sourceEnd < _end ? $"the source's partition {Key.Partition} ends at {sourceEnd}, before offset {_end}" : null;
+            return -1;
+        }
+
+        var isAbsent = first.BaseOffset >= _end;
+        if (isAbsent ? !IsCompacted : !FetchedBatches.AreSame(_last!.Value, first))
+        {
+            OnDiverged(_last!.Value.BaseOffset);
+            return -1;
+        }
+
+        (_offset, _lastEpoch) = (_end, isAbsent ? _lastEpoch : first.PartitionLeaderEpoch);
+        return isAbsent ? 0 : (int)first.SizeBytes;
+    }
+
+    private unsafe void Append(in FetchResponseCursor response, BytePiece records)
+    {
+        var batches = FetchedBatches.Read(records.Span, _offset);
+        _copyStartMs = _end == 0 ? _owner.Loop.NowWallMs : _copyStartMs;
+        if (batches is { Length: 0, HasOldFormat: true })
+        {
+            Fail($"partition {Key.Partition} has records in a format before Kafka 0.11 at offset {_offset}; use copy mode");
+        }
+        else if (batches.Length > 0 && RecordBatchHeader.TryRead(records.Span, out var first) && first.BaseOffset < _end)
+        {
+            OnDiverged(first.BaseOffset);
+        }
+        else if (batches.HasRemovedRecords && IsCompacted && GetBehindMs() > _replica.State.Config.DeleteRetentionMs)
+        {
+            Fail($"partition {Key.Partition} was behind for longer than delete.retention.ms, so the source may have removed tombstones "
+                + $"and transaction markers after offset {_end}");
+        }
+        else
+        {
+            var start = _owner.Config.HasOwnRetention ? 0 : response.LogStartOffset;
+            var emptyUntil = batches.Length == 0 && _offset > _end && response.HighWatermark == _offset ? _offset : 0;
+            (_sourceEnd, _mismatchCount) = (response.HighWatermark, 0);
+            if (batches.Length == 0 && emptyUntil == 0 && start <= _sourceStart)
+            {
+                _errorCount = 0;
+                OnUnchanged();
+                return;
+            }
+
+            (_isBusy, _appending, _appendingFetcher, _sourceStart) = (true, batches, _fetcher, start);
+            (_task.ExpectedEnd, _task.EmptyUntil, _task.SourceStartOffset) = (_end, emptyUntil, start);
+            _task.Batches = new BytePiece(records.Pointer, batches.Length);
+            _fetcher!.OnAppendStarted();
+            _replica.Shard.Loop.Post(_task);
+        }
+    }
+
+    private void OnAppended()
+    {
+        (var fetcher, _appendingFetcher) = (_appendingFetcher!, null);
+        if (_task.Error == ErrorCode.None)
+        {
+            (_awaitedEnd, _end, _errorCount) = (_appending.Length >= LargeResponseBytes ? _end : 0, _task.EndOffset, 0);
+            _offset = Math.Max(_offset, _end);
+            if (_appending.Last is { } last)
+            {
+                _lastEpoch = last.PartitionLeaderEpoch;
+                Progress.OnAppended(_appending.Length, last.MaxTimestamp);
+            }
+
+            OnUnchanged();
+            ContinueIfReplicated();
+        }
+        else if (_fetcher is not null)
+        {
+            Retry(_task.Error switch
+            {
+                ErrorCode.NotEnoughReplicas => $"partition {Key.Partition} has fewer in-sync replicas than min.insync.replicas",
+                ErrorCode.KafkaStorageError => $"the disk of partition {Key.Partition} is full or has failed",
+                ErrorCode.CorruptMessage => $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}",
+                _ => null,
+            });
+        }
+
+        fetcher.OnAppendDone();
+    }
+
+    private void ContinueIfReplicated()
+    {
+        if (_fetcher is null)
+        {
+            return;
+        }
+
+        _isBusy = _replica.View.HighWatermark < _awaitedEnd;
+        if (_isBusy)
+        {
+            _followersTimer.Set(ShortRetryMs);
+        }
+        else
+        {
+            _fetcher.FetchNext();
+        }
+    }
+
+    private void RequestLogStart()
+    {
+        var fetcher = _fetcher!;
+        var partition = new ListOffsetsRequest.ListOffsetsPartition
+        {
+            PartitionIndex = Key.Partition, CurrentLeaderEpoch = _leaderEpoch, Timestamp = Earliest,
+        };
+        var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Topic, Partitions = [partition] }] };
+        Leave();
+        _owner.Source.Send<ListOffsetsResponse>(fetcher.Address, request, _owner.Loop, (response, error) =>
+        {
+            if (IsStopped)
+            {
+                return;
+            }
+
+            if (response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, Offset: >= 0 } found] }])
+            {
+                OnLogStart(found.Offset);
+            }
+            else
+            {
+                Retry(error);
+            }
+        });
+    }
+
+    private void OnLogStart(long start)
+    {
+        var isNewCopy = _end == 0 && Progress.CaughtUpUs < 0 && _replica.State.Config.Mirror is { CaughtUpMs: 0 };
+        if ((start == _end && (IsVerifying || _lastEpoch >= 0)) || (isNewCopy && start > _offset))
+        {
+            // The source no longer has a batch to compare, and no record is missing.
+            (_offset, _lastEpoch) = (start, -1);
+            _owner.Place(this);
+        }
+        else if (start > _end)
+        {
+            OnMismatch($"the source has deleted the offsets {_end} to {start - 1} of partition {Key.Partition} before they were mirrored");
+        }
+        else
+        {
+            OnMismatch($"partition {Key.Partition} differs from the source, whose log ends before offset {_end}");
+        }
+    }
+
+    private void OnDiverged(long offset) => OnMismatch($"partition {Key.Partition} differs from the source at offset {offset}");
+
+    private void OnMismatch(string reason)
+    {
+        if (++_mismatchCount < AttemptsBeforeFailure)
+        {
+            Retry(reason);
+        }
+        else
+        {
+            Fail(reason);
+        }
+    }
+
+    private void Fail(string reason)
+    {
+        (Progress.Failure, _mismatchCount) = (reason, 0);
+        Retry(null);
+    }
+
+    private long GetBehindMs()
+    {
+        var (loop, stored, caughtUpUs) = (_owner.Loop, _replica.State.Config.Mirror?.CaughtUpMs ?? 0, Progress.CaughtUpUs);
+        return _end == 0 ? 0
+            : caughtUpUs >= 0 ? (loop.NowUs - caughtUpUs) / 1000
+            : loop.NowWallMs - (stored > 0 ? stored : _copyStartMs);
+    }
+
+    private void BackOff()
+    {
+        if (!IsStopped)
+        {
+            _retryTimer.Set(Math.Min(MaxBackoffMs, InitialBackoffMs << Math.Min(_errorCount++, 16)));
+        }
+    }
+
+    private void Leave()
+    {
+        _followersTimer.Cancel();
+        (var fetcher, _fetcher) = (_fetcher, null);
+        fetcher?.Remove(this);
+    }
+
+    // Runs on the background loop.
+    private bool TryReadLastBatch(long end, out RecordBatchHeader? last)
+    {
+        try
+        {
+            last = BatchLookup.FindHeader(() => _replica.View, end - 1);
+            return true;
+        }
+        catch (IOException error)
+        {
+            _replica.ReadFailed(error);
+            last = null;
+            return false;
+        }
+    }
+}

@@ -1,0 +1,295 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Broker.Mirroring.Synchronizing;
+
+using SourceTopic = MetadataResponse.MetadataResponseTopic;
+
+/// <summary>
+/// Compares a mirror's topics with the source: creates topics, adds partitions, copies settings, and fails the topics that the source no
+/// longer has. Owned by the mirrors' loop.
+/// </summary>
+internal sealed class TopicSynchronizer
+{
+    /// <summary>Each round takes the metadata from another source broker, so a single outdated broker cannot fail a topic.</summary>
+    private const int RoundsBeforeFailure = 3;
+
+    private const int TopicsPerRequest = 100, ControllerTimeoutMs = 10_000;
+
+    private static readonly string[] RetentionKeys = ["retention.ms", "retention.bytes"];
+
+    /// <summary>The settings that decide which records a topic has. Those for durability and placement belong to each cluster.</summary>
+    private static readonly string[] CopiedKeys =
+    [
+        "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", "max.message.bytes",
+        "message.timestamp.type", .. RetentionKeys,
+    ];
+
+    private readonly SourceRotation _rotation = new();
+    private Dictionary<Uuid, int> _missingRounds = [];
+
+    /// <summary>
+    /// Runs one round. <paramref name="done"/> receives the source broker that responded, or null, and the mirroring topics that the source
+    /// still has.
+    /// </summary>
+    public void Run(SyncContext context, Action<HostAndPort?, List<MirrorTopic>> done) =>
+        context.Source.GetMetadata(null, _rotation, context.Local.Loop, (metadata, address, error) =>
+        {
+            context.Result.AddError(error);
+            context.Result.IsIncomplete = !context.IsActive();
+            if (metadata is null || !context.IsActive())
+            {
+                done(null, []);
+            }
+            else if (context.Config.ClusterId is null)
+            {
+                StoreClusterId(context, metadata.ClusterId!, () => done(null, []));
+            }
+            else
+            {
+                Compare(context, metadata, address!, done);
+            }
+        });
+
+    // The change of the mirror's settings starts the next round.
+    private static void StoreClusterId(SyncContext context, string clusterId, Action done)
+    {
+        context.Result.IsIncomplete = true;
+        context.Local.SetConfigs(
+            ConfigResource.ClusterDefault, [new(MirrorKeys.GetBrokerKey(context.Config.Name, MirrorKeys.ClusterId), clusterId)], error =>
+            {
+                context.Result.AddError(error);
+                context.Result.IsIncomplete = error is null;
+                done();
+            });
+    }
+
+    private void Compare(SyncContext context, MetadataResponse metadata, HostAndPort address, Action<HostAndPort?, List<MirrorTopic>> done)
+    {
+        var isExpectedCluster = metadata.ClusterId == context.Config.ClusterId;
+        if (!isExpectedCluster)
+        {
+            context.Source.ForgetBrokers();
+            context.Result.AddError($"{address} belongs to the cluster {metadata.ClusterId}, but the source is {context.Config.ClusterId}");
+        }
+
+        var sources = metadata.Topics.Where(topic => topic is { ErrorCode: ErrorCode.None, Name: not null })
+            .DistinctBy(topic => topic.Name).ToDictionary(topic => topic.Name!);
+        var topics = MirrorTopic.FindAll(context.Local.Image, context.Config.Name)
+            .FindAll(topic => topic.Settings.State == MirrorState.Mirroring);
+        var confirmed = topics.FindAll(topic => topic.Settings.SourceClusterId == metadata.ClusterId
+            && topic.Settings.SourceTopicId == sources.GetValueOrDefault(topic.Name)?.TopicId);
+        var byName = confirmed.ToDictionary(topic => topic.Name);
+        var matching = FindMatching(context.Config, sources.Values);
+        (context.Result.SourceClusterId, context.Result.SourceTopics) = (metadata.ClusterId!, matching.ConvertAll(topic => topic.Name!));
+        var wanted = isExpectedCluster ? FindNew(context, matching).Concat(confirmed.Select(topic => sources[topic.Name])) : [];
+        CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () => SyncContext.ForEach(
+            wanted.Chunk(TopicsPerRequest),
+            (chunk, next) => ReadSettings(context, address, chunk, (source, settings, applied) =>
+            {
+                if (byName.TryGetValue(source.Name!, out var topic))
+                {
+                    Update(context, topic, source, settings, applied);
+                }
+                else
+                {
+                    Create(context, source, settings, applied);
+                }
+            }, next),
+            () => done(isExpectedCluster ? address : null, confirmed)));
+    }
+
+    private static List<SourceTopic> FindMatching(MirrorConfig config, IEnumerable<SourceTopic> sources)
+    {
+        var (isIncluded, isExcluded) = (config.CreateMatcher(MirrorKeys.Topics), config.CreateMatcher(MirrorKeys.Exclude));
+        return
+        [
+            .. sources.Where(source => !source.IsInternal && !TopicNames.IsInternal(source.Name!)
+                && source.Name != TopicNames.ClusterMetadata && isIncluded(source.Name!) && !isExcluded(source.Name!)),
+        ];
+    }
+
+    private static List<SourceTopic> FindNew(SyncContext context, List<SourceTopic> matching)
+    {
+        var (image, found) = (context.Local.Image, new List<SourceTopic>());
+        foreach (var source in matching)
+        {
+            if (source.TopicId == Uuid.Zero)
+            {
+                context.Result.AddNote(source.Name!, "not mirrored, because the source topic has no topic ID");
+            }
+            else if (image.Topics.Find(source.Name!) is null)
+            {
+                found.Add(source);
+            }
+            else if (image.Configs.FindMirrorTopic(source.Name!)?.Mirror != context.Config.Name)
+            {
+                context.Result.AddNote(source.Name!, "not mirrored, because this cluster already has a topic with that name");
+            }
+        }
+
+        return found;
+    }
+
+    // A list of all topics also omits those that the principal may not describe, so the missing ones are requested by name.
+    private void CheckMissing(SyncContext context, HostAndPort address, List<MirrorTopic> missing, Action done)
+    {
+        (var before, _missingRounds) = (_missingRounds, []);
+        if (missing.Count == 0)
+        {
+            done();
+            return;
+        }
+
+        var request = new MetadataRequest
+        {
+            Topics = missing.ConvertAll(topic => new MetadataRequest.MetadataRequestTopic { Name = topic.Name }),
+            AllowAutoTopicCreation = false,
+        };
+        context.Source.Send<MetadataResponse>(address, request, context.Local.Loop, (response, error) =>
+        {
+            context.Result.AddError(error);
+            SyncContext.ForEach(response is null ? [] : missing, (topic, next) =>
+            {
+                var reason = FindFailure(topic, response!);
+                context.Result.IsIncomplete |= reason is not null;
+                if (reason is not null
+                    && (_missingRounds[topic.Image.Id] = before.GetValueOrDefault(topic.Image.Id) + 1) >= RoundsBeforeFailure)
+                {
+                    context.Fail(topic, reason, next);
+                }
+                else
+                {
+                    next();
+                }
+            }, done);
+        });
+    }
+
+    private static string? FindFailure(MirrorTopic topic, MetadataResponse response) =>
+        response.ClusterId != topic.Settings.SourceClusterId
+            ? $"the source is now the cluster {response.ClusterId} instead of {topic.Settings.SourceClusterId}"
+            : response.Topics.Find(source => source.Name == topic.Name) switch
+            {
+                { ErrorCode: ErrorCode.UnknownTopicOrPartition } => "the source topic was deleted",
+                { ErrorCode: ErrorCode.None } source when source.TopicId != topic.Settings.SourceTopicId =>
+                    "the source topic was deleted and recreated",
+                _ => null,
+            };
+
+    private static void ReadSettings(
+        SyncContext context, HostAndPort address, SourceTopic[] sources, Action<SourceTopic, Dictionary<string, string>, Action> apply,
+        Action done)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources =
+            [
+                .. sources.Select(source => new DescribeConfigsRequest.DescribeConfigsResource
+                {
+                    ResourceType = (sbyte)ConfigKind.Topic, ResourceName = source.Name!,
+                    ConfigurationKeys = [.. CopiedKeys, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey],
+                }),
+            ],
+        };
+        context.Source.Send<DescribeConfigsResponse>(address, request, context.Local.Loop, (response, error) =>
+        {
+            context.Result.AddError(error);
+            SyncContext.ForEach(response is null || !context.IsActive() ? [] : sources, (source, next) =>
+            {
+                var result = response!.Results.Find(result => result.ResourceName == source.Name);
+                if (result?.ErrorCode == ErrorCode.None)
+                {
+                    apply(source, result.Configs.Where(config => config.Value is not null).DistinctBy(config => config.Name)
+                        .ToDictionary(config => config.Name, config => config.Value!), next);
+                    return;
+                }
+
+                if (result?.ErrorCode == ErrorCode.TopicAuthorizationFailed)
+                {
+                    context.Result.AddNote(source.Name!, "the mirror's principal needs the DescribeConfigs permission on the source topic");
+                }
+
+                next();
+            }, done);
+        });
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> SelectCopied(SyncContext context, Dictionary<string, string> settings) =>
+        settings.Where(
+            setting => CopiedKeys.Contains(setting.Key) && !(context.Config.HasOwnRetention && RetentionKeys.Contains(setting.Key)));
+
+    private static void Create(SyncContext context, SourceTopic source, Dictionary<string, string> settings, Action done)
+    {
+        // After a failback, a topic that is deleted here would otherwise return from its own mirror.
+        var origin = MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey));
+        if (origin?.ClusterId == context.Local.Broker.Admin.ClusterId
+            && MirrorTopicSettings.ParseState(settings.GetValueOrDefault(MirrorTopicSettings.StateKey)) != MirrorState.Promoted)
+        {
+            context.Result.AddNote(source.Name!, "not mirrored, because the source topic is a mirror of this cluster");
+            done();
+            return;
+        }
+
+        KeyValuePair<string, string>[] configs =
+        [
+            .. SelectCopied(context, settings), new(MirrorTopicSettings.NameKey, context.Config.Name),
+            new(MirrorTopicSettings.SourceKey, MirrorTopicSettings.FormatSource(context.Config.ClusterId!, source.TopicId)),
+            new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(MirrorState.Mirroring)),
+        ];
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = source.Name!, NumPartitions = source.Partitions.Count, ReplicationFactor = -1,
+            Configs =
+                [.. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+        };
+        context.Local.SendToController<CreateTopicsResponse>(
+            new CreateTopicsRequest { Topics = [topic], TimeoutMs = ControllerTimeoutMs }, (response, error) =>
+            {
+                var result = response?.Topics.FirstOrDefault();
+                context.Result.IsIncomplete |= result?.ErrorCode == ErrorCode.None;
+                context.Result.AddError((result?.ErrorCode ?? error) is ErrorCode.None or ErrorCode.TopicAlreadyExists ? null
+                    : $"cannot create the topic '{topic.Name}': {result?.ErrorMessage ?? (result?.ErrorCode ?? error).ProtocolName()}");
+                done();
+            });
+    }
+
+    private static void Update(SyncContext context, MirrorTopic topic, SourceTopic source, Dictionary<string, string> settings, Action done)
+    {
+        var current = context.Local.Image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name));
+        if (SelectCopied(context, settings).Where(setting => current.Find(setting.Key) != setting.Value).ToList() is { Count: > 0 } changed)
+        {
+            context.SetConfigs(topic, changed, _ => AddPartitions(context, topic, source.Partitions.Count, done));
+        }
+        else
+        {
+            AddPartitions(context, topic, source.Partitions.Count, done);
+        }
+    }
+
+    private static void AddPartitions(SyncContext context, MirrorTopic topic, int count, Action done)
+    {
+        if (count <= topic.Image.Partitions.Length || !topic.IsCurrent(context.Local.Image))
+        {
+            done();
+            return;
+        }
+
+        var request = new CreatePartitionsRequest
+        {
+            Topics = [new() { Name = topic.Name, Count = count, Assignments = null }], TimeoutMs = ControllerTimeoutMs,
+        };
+        context.Local.SendToController<CreatePartitionsResponse>(request, (response, error) =>
+        {
+            var result = response?.Results.FirstOrDefault();
+            context.Result.AddError((result?.ErrorCode ?? error) is ErrorCode.None or ErrorCode.InvalidPartitions ? null
+                : $"cannot add partitions to '{topic.Name}': {result?.ErrorMessage ?? (result?.ErrorCode ?? error).ProtocolName()}");
+            done();
+        });
+    }
+}

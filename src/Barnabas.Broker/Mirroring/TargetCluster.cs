@@ -1,0 +1,166 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Handlers.Partitions;
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Groups.Offsets;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Mirroring;
+
+using Mirrored = DescribeStatisticsResponse.Mirrored;
+
+/// <summary>
+/// The mirrors' requests to their own cluster. A request for this broker is not sent over the network, because a single node has no
+/// credentials for its own listener. Owned by the mirrors' loop, on which all callbacks run.
+/// </summary>
+internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordinators groups, BrokerConnections brokers, Loop loop)
+{
+    private const long TimeoutMs = 10_000, StatusTimeoutMs = 2_000;
+
+    public BrokerStageDependencies Broker => broker;
+
+    /// <summary>The mirrors' loop.</summary>
+    public Loop Loop => loop;
+
+    public int NodeId => broker.Config.NodeId;
+
+    /// <summary>The latest metadata.</summary>
+    public MetadataImage Image => broker.Admin.Image;
+
+    /// <summary>Queues an action on the mirrors' loop. Any thread may call it.</summary>
+    public void Post(Action action) => loop.Post(new ActionTask(action));
+
+    /// <summary>Sends a request to the controller. <paramref name="done"/> receives the response, or null and the error.</summary>
+    public void SendToController<TResponse>(IMessage request, Action<TResponse?, ErrorCode> done)
+        where TResponse : class, IMessage<TResponse> => broker.Admin.Controller.Send<TResponse>(
+            request, ApiTable.Get((ApiKey)request.Schema.Key!).LatestStable, TimeoutMs,
+            (error, response) => Post(() => done(response, error)));
+
+    /// <summary>Sets keys of a resource. <paramref name="done"/> receives an error message, or null.</summary>
+    public void SetConfigs(ConfigResource resource, IEnumerable<KeyValuePair<string, string>> values, Action<string?> done) =>
+        SendToController<IncrementalAlterConfigsResponse>(
+            new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
+                        Configs = [.. values.Select(value =>
+                            new IncrementalAlterConfigsRequest.AlterableConfig { Name = value.Key, Value = value.Value })],
+                    },
+                ],
+            },
+            (response, error) => done(response?.Responses is not [var result] ? error.ProtocolName()
+                : result.ErrorCode == ErrorCode.None ? null : result.ErrorMessage ?? result.ErrorCode.ProtocolName()));
+
+    /// <summary>Returns the status of the partitions of a mirror that this broker leads.</summary>
+    public void DescribeLedPartitions(string mirror, Action<List<Mirrored>> done)
+    {
+        var replicas = broker.Logs.Replicas.Table.Snapshot()
+            .Where(replica => replica.State is { IsLeader: true, Config.Mirror: { IsReadOnly: true } settings }
+                && settings.Mirror == mirror)
+            .ToList();
+        var results = new Mirrored?[replicas.Count];
+        var fanOut = new ShardFanOut(() => Post(() => done([.. results.OfType<Mirrored>()])));
+        foreach (var (index, replica) in replicas.Index())
+        {
+            fanOut.Run(replica, () => { results[index] = replica.Mirror?.Describe(); });
+        }
+
+        fanOut.End();
+    }
+
+    /// <summary>
+    /// Collects the status of each partition of some topics from its current leader. A partition is null if its leader does not respond.
+    /// </summary>
+    public void DescribePartitions(string mirror, IReadOnlyList<MirrorTopic> topics, Action<Dictionary<Uuid, Mirrored?[]>> done)
+    {
+        var images = topics.ToDictionary(topic => topic.Image.Id, topic => topic.Image);
+        var reports = topics.ToDictionary(topic => topic.Image.Id, topic => new Mirrored?[topic.Image.Partitions.Length]);
+        var leaders = topics.SelectMany(topic => topic.Image.Partitions, (_, partition) => partition.Leader)
+            .Where(id => id >= 0).Distinct();
+        AsyncSteps.RunConcurrently(leaders.Select(leader => new Action<Action>(next => DescribeOn(leader, mirror, partitions =>
+        {
+            foreach (var report in partitions)
+            {
+                if (images.GetValueOrDefault(report.TopicId)?.Find(report.Partition)?.LeaderEpoch == report.LeaderEpoch)
+                {
+                    reports[report.TopicId][report.Partition] = report;
+                }
+            }
+
+            next();
+        }))), () => done(reports));
+    }
+
+    /// <summary>Creates the offsets topic if no group has needed it yet.</summary>
+    public void PrepareGroups(Action done)
+    {
+        if (Image.Topics.Find(GroupPartition.Topic) is null)
+        {
+            broker.AutoTopics.Create([GroupPartition.Topic], () => Post(done));
+        }
+        else
+        {
+            done();
+        }
+    }
+
+    /// <summary>Returns all offsets of a group, or null if its coordinator does not respond.</summary>
+    public void FetchOffsets(string group, Action<OffsetFetchResponse.OffsetFetchResponseGroup?> done)
+    {
+        var request = new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null };
+        var coordinator = FindCoordinator(group);
+        if (coordinator == NodeId)
+        {
+            groups.Submit(group, new FetchOffsetsOperation(request, requireStable: false, response => Post(() => done(response))));
+        }
+        else
+        {
+            // Version 10 identifies topics only by ID.
+            brokers.Send<OffsetFetchResponse>(coordinator, new OffsetFetchRequest { Groups = [request] }, TimeoutMs,
+                response => Post(() => done(response?.Groups.FirstOrDefault())), maxVersion: 9);
+        }
+    }
+
+    /// <summary>Commits offsets for a group without members. The response is null if its coordinator does not respond.</summary>
+    public void CommitOffsets(OffsetCommitRequest request, Action<OffsetCommitResponse?> done)
+    {
+        var coordinator = FindCoordinator(request.GroupId);
+        if (coordinator == NodeId)
+        {
+            var caller = new GroupCaller("barnabas-mirror", "", OffsetCommitRequest.HighestVersion);
+            groups.Submit(request.GroupId, new CommitOffsetsOperation(request, caller, response => Post(() => done(response))));
+        }
+        else
+        {
+            brokers.Send<OffsetCommitResponse>(coordinator, request, TimeoutMs, response => Post(() => done(response)));
+        }
+    }
+
+    /// <summary>Closes the connections to other brokers.</summary>
+    public void Close() => brokers.Close();
+
+    private int FindCoordinator(string group) => Image.Topics.Find(GroupPartition.Topic) is { } topic
+        ? topic.Partitions[CoordinatorPartition.GetPartition(group, topic.Partitions.Length)].Leader
+        : PartitionImage.NoLeader;
+
+    private void DescribeOn(int brokerId, string mirror, Action<List<Mirrored>> done)
+    {
+        if (brokerId == NodeId)
+        {
+            DescribeLedPartitions(mirror, done);
+            return;
+        }
+
+        brokers.Send<DescribeStatisticsResponse>(
+            brokerId, new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors, Name = mirror }, StatusTimeoutMs,
+            response => Post(() => done(response?.Mirrors.FirstOrDefault()?.Partitions ?? [])));
+    }
+}

@@ -1,0 +1,273 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Transactions.Markers;
+using Barnabas.Log;
+using Barnabas.Log.Lookups;
+using Barnabas.Log.Producers;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Cluster.Mirroring;
+
+/// <summary>
+/// The leader's side of a mirror topic's partition: appends the source's batches, rejects all others, and brings the log into the form that
+/// the topic's state requires. Each step depends only on the settings and the log, so a new leader continues it. Owned by the partition's
+/// shard; any thread may read <see cref="Progress"/>.
+/// </summary>
+public sealed class MirrorLeader
+{
+    private const long RetryMs = 10;
+
+    private readonly Replica _replica;
+    private volatile MirrorProgress _progress = new();
+    private LoopTimer? _retryTimer;
+
+    internal MirrorLeader(Replica replica) => _replica = replica;
+
+    /// <summary>What this leader knows about the source.</summary>
+    public MirrorProgress Progress => _progress;
+
+    /// <summary>The source's log start offset, which the log follows up to its high watermark.</summary>
+    internal long SourceStartOffset { get; private set; }
+
+    /// <summary>Whether the log still has records that a failback removes.</summary>
+    internal bool MustTruncate => Settings is { State: MirrorState.Truncating } settings && Log.LogEndOffset > settings.GetEnd(Index);
+
+    private MirrorTopicSettings? Settings => _replica.State.Config.Mirror;
+
+    private PartitionLog Log => _replica.Log;
+
+    private int Index => _replica.Partition.Partition;
+
+    /// <summary>Returns the partition's status, or null unless this node leads it and the topic is read-only. Call on the shard.</summary>
+    public DescribeStatisticsResponse.Mirrored? Describe()
+    {
+        _replica.PublishStaged();
+        if (Settings is not { IsReadOnly: true } settings || _replica.CheckLeader(-1) != ErrorCode.None)
+        {
+            return null;
+        }
+
+        var (view, progress, loop) = (_replica.View, _progress, _replica.Shard.Loop);
+        long GetAgeMs(long timeUs) => timeUs < 0 ? -1 : Math.Max(0, loop.NowUs - timeUs) / 1000;
+        return new DescribeStatisticsResponse.Mirrored
+        {
+            Topic = _replica.Partition.Topic,
+            TopicId = _replica.TopicId,
+            Partition = Index,
+            LeaderEpoch = _replica.State.LeaderEpoch,
+            State = (sbyte)settings.State,
+            LogStartOffset = view.LogStartOffset,
+            LogEndOffset = view.LogEndOffset,
+            HighWatermark = view.HighWatermark,
+            CleanedOffset = view.FirstDirtyOffset,
+            IsSettled = IsSettled(settings),
+            SourceEndOffset = progress.SourceEndOffset,
+            SourceAgeMs = GetAgeMs(progress.ResponseUs),
+            SourceUnchangedMs = progress.ResponseUs < 0 ? -1 : Math.Max(0, progress.ResponseUs - progress.ChangedUs) / 1000,
+            Lag = progress.GetLag(view),
+            BehindMs = progress.GetBehindMs(view, loop.NowUs, loop.NowWallMs),
+            CaughtUpAgeMs = GetAgeMs(progress.CaughtUpUs),
+            OpenTransactions =
+            [
+                .. FindOpenTransactions().Select(open =>
+                    new DescribeStatisticsResponse.Open { ProducerId = open.ProducerId, FirstOffset = open.TransactionFirstOffset }),
+            ],
+            IsFailed = progress.Failure is not null,
+            Error = progress.Failure ?? progress.Error ?? "",
+        };
+    }
+
+    /// <summary>Handles a new partition state or configuration.</summary>
+    internal void OnStateChanged(ReplicaState before)
+    {
+        var (old, settings) = (before.Config.Mirror, Settings);
+        if (!_replica.State.IsLeader || settings is not { State: MirrorState.Mirroring })
+        {
+            SourceStartOffset = 0;
+        }
+
+        var isRetried = old?.State == MirrorState.Failed && settings?.State is MirrorState.Mirroring or MirrorState.Paused;
+        if (before.IsLeader != _replica.State.IsLeader || old?.SourceTopicId != settings?.SourceTopicId || isRetried)
+        {
+            _progress = new MirrorProgress();
+        }
+
+        Advance();
+    }
+
+    /// <summary>Returns whether a batch from a client or coordinator may be appended. Otherwise, stores the result in the part.</summary>
+    internal bool Admit(PartitionAppend part)
+    {
+        if (Settings is { IsReadOnly: true } settings)
+        {
+            // The coordinator of a transaction that was open at a failback would otherwise retry its marker forever.
+            var isMarker = part.Origin is AppendOrigin.TransactionEnd or AppendOrigin.TransactionEndV2;
+            part.Reject(isMarker ? ErrorCode.None : ErrorCode.PolicyViolation, isMarker ? null
+                : $"The topic '{_replica.Partition.Topic}' is read-only, because it belongs to the mirror '{settings.Mirror}'. "
+                    + "Produce to the source cluster, or promote the topic.");
+            return false;
+        }
+
+        // A replica is visible to producers just before its first turn.
+        Advance();
+        part.Error = _replica.CheckLeader(-1);
+        return part.Error == ErrorCode.None;
+    }
+
+    /// <summary>
+    /// Writes a response of the source. Besides the errors of <see cref="Replica.CheckLeader"/> and
+    /// <see cref="PartitionLog.AppendMirrored"/>, returns POLICY_VIOLATION unless the topic is mirroring, OFFSET_OUT_OF_RANGE if the log
+    /// ends elsewhere, NOT_ENOUGH_REPLICAS, or KAFKA_STORAGE_ERROR if the disk is full.
+    /// </summary>
+    internal ErrorCode Append(MirrorAppendTask task)
+    {
+        _replica.Shard.Loop.CheckOwned();
+        var hasData = task.Batches.Length > 0 || task.EmptyUntil > Log.LogEndOffset;
+        var error = _replica.CheckLeader(task.LeaderEpoch);
+        error = error != ErrorCode.None ? error
+            : Settings is not { State: MirrorState.Mirroring } ? ErrorCode.PolicyViolation
+            : task.ExpectedEnd != Log.LogEndOffset ? ErrorCode.OffsetOutOfRange
+            : hasData && !_replica.State.HasMinIsr ? ErrorCode.NotEnoughReplicas
+            : hasData && !_replica.Shard.Health.FreeSpace.IsAvailable ? ErrorCode.KafkaStorageError
+            : task.Batches.Length > 0 ? Log.AppendMirrored(task.Batches, task.LeaderEpoch, _replica.Shard.Loop.NowWallMs).ErrorCode
+            : ErrorCode.None;
+        if (error != ErrorCode.None)
+        {
+            return error;
+        }
+
+        SourceStartOffset = task.SourceStartOffset;
+        _replica.Touch();
+        _replica.PublishStaged();
+        SkipTo(task.EmptyUntil);
+        return _replica.CheckLeader(-1);
+    }
+
+    private bool IsSettled(MirrorTopicSettings settings) => _replica.IsReplicated && settings.State switch
+    {
+        MirrorState.Mirroring => false,
+
+        // An eligible leader outside the ISR may still have the truncated records.
+        MirrorState.Truncating => Log.LogEndOffset == settings.GetEnd(Index) && _replica.State.HasMinIsr && _progress.Failure is null,
+        _ => true,
+    };
+
+    private IEnumerable<ProducerDescription> FindOpenTransactions() =>
+        _replica.View is var view && view.LastStableOffset == view.LogEndOffset
+            ? []
+            : Log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0);
+
+    private void Advance()
+    {
+        if (Settings is not { } settings || _replica.CheckLeader(-1) != ErrorCode.None)
+        {
+            return;
+        }
+
+        if (settings.State == MirrorState.Truncating)
+        {
+            Truncate(settings.GetEnd(Index));
+        }
+        else if (settings.State == MirrorState.Promoting && settings.GetEnd(Index) is >= 0 and var end)
+        {
+            AbortTransactions();
+            SkipTo(end);
+        }
+        else if (Log.LogEndOffset < settings.GetPromotedEnd(Index))
+        {
+            // A power failure or an unclean election has lost the end of the log. The markers fit, because each had an offset there.
+            AbortTransactions();
+            SkipTo(settings.GetPromotedEnd(Index));
+        }
+    }
+
+    private void AbortTransactions()
+    {
+        _replica.PublishStaged();
+        foreach (var producer in FindOpenTransactions())
+        {
+            using var marker = MarkerBatch.Create(
+                producer.ProducerId, (short)producer.Epoch, isCommit: false, Math.Max(0, producer.CoordinatorEpoch),
+                _replica.Shard.Loop.NowWallMs);
+            Write(marker.Written, Log.LogEndOffset);
+        }
+    }
+
+    // An empty batch, as compaction leaves, carries the new end offset to the followers without truncating any log.
+    private void SkipTo(long endOffset)
+    {
+        if (endOffset > Log.LogEndOffset)
+        {
+            using var bytes = new ByteWriter(RecordBatchHeader.HeaderBytes);
+            using var batch = new RecordBatchBuilder(bytes);
+            batch.Begin(new BatchOptions());
+            batch.End(lastOffsetDelta: 0);
+            Write(bytes.Written, endOffset - 1);
+        }
+    }
+
+    private void Write(ReadOnlySpan<byte> batch, long offset)
+    {
+        if (_replica.Failure is not null)
+        {
+            return;
+        }
+
+        var copy = BufferPool.RentUnpooled(batch.Length);
+        batch.CopyTo(copy.Span);
+        BatchStamp.SetBaseOffset(copy.Span, offset);
+        Log.AppendMirrored(copy.Piece(0, batch.Length), _replica.State.LeaderEpoch, _replica.Shard.Loop.NowWallMs);
+        _replica.Touch();
+        _replica.PublishStaged();
+        copy.Release();
+    }
+
+    private void Truncate(long end)
+    {
+        _replica.PublishStaged();
+        if (_replica.Failure is not null || Log.LogEndOffset == end)
+        {
+            return;
+        }
+
+        if (!_replica.PrepareTruncation())
+        {
+            (_retryTimer ??= new LoopTimer(_replica.Shard.Loop, Advance)).Set(RetryMs);
+            return;
+        }
+
+        try
+        {
+            if (FindObstacle(end) is { } obstacle)
+            {
+                _progress.Failure = $"partition {Index} cannot be truncated to offset {end}, because {obstacle}; resync the topic";
+                return;
+            }
+
+            Log.TruncateTo(end);
+        }
+        catch (IOException e)
+        {
+            _replica.Shard.OnDiskFailure(_replica, e);
+            return;
+        }
+
+        Log.StartEpoch(_replica.State.LeaderEpoch);
+        _replica.OnLogTruncated();
+        _replica.Waiters.WakeAll();
+    }
+
+    private string? FindObstacle(long end)
+    {
+        var view = _replica.View;
+        return view.LogEndOffset < end ? $"its log ends at {view.LogEndOffset}"
+            : view.LogStartOffset > end ? $"its log starts at {view.LogStartOffset}"
+            : view.FirstDirtyOffset > end ? $"its log is compacted up to {view.FirstDirtyOffset}"
+            : BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end ? "that offset is inside a batch"
+            : null;
+    }
+}
