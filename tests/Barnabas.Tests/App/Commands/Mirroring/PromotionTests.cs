@@ -1,0 +1,78 @@
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Shared;
+
+namespace Barnabas.Tests.App.Commands.Mirroring;
+
+[Trait("Category", "Slow")]
+public sealed class PromotionTests : MirroredClusters
+{
+    [Fact]
+    public async Task Planned_promotion_waits_for_an_idle_source_open_transactions_and_new_topics()
+    {
+        await MirrorAsync("orders,late");
+        await using var producer = East.CreateProducer("till");
+        var transaction = await producer.BeginTransactionAsync();
+        await Site.WriteAsync(producer, "orders", "c");
+        await AssertWaitsAsync(TimeSpan.Zero, "has an open transaction in orders-0");
+        await transaction.CommitAsync();
+        await AssertWaitsAsync(TimeSpan.FromHours(1), "the source must receive no record for 3600 seconds");
+
+        await CreateTopicAsync("late");
+        await East.CommitAsync("billing", "orders", 3);
+        await West.AssertAsync("mirror promote dr --idle-seconds 0 --execute", "promoted 2 topics");
+        Assert.Equal(("a b c", "a b"), (await West.ReadAsync("orders"), await West.ReadAsync("late")));
+        Assert.Equal(3, await West.GetOffsetAsync("billing", "orders"));
+    }
+
+    [Fact]
+    public async Task Planned_promotion_waits_for_lag_and_forced_promotion_reports_what_is_lost()
+    {
+        await CreateTopicAsync("slow");
+        await MirrorAsync("orders,slow");
+        await using var producer = East.CreateProducer("till");
+        var transaction = await producer.BeginTransactionAsync();
+        await Site.WriteAsync(producer, "orders", "c");
+        await West.WaitForEndAsync("orders", 3);
+
+        // At this rate, each record takes minutes. The first fetch returns one of them.
+        await West.AssertAsync("mirror pause dr");
+        await East.WriteAsync("slow", [.. Enumerable.Repeat(new string('x', 400_000), 30)]);
+        await West.AssertAsync("config set broker all barnabas.mirror.dr.max.bytes.per.second=1024");
+        await West.AssertAsync("mirror resume dr");
+        await AssertWaitsAsync(TimeSpan.Zero, "topic slow has lag", "slow");
+
+        await East.Nodes.KillAsync(1);
+        await AssertWaitsAsync(TimeSpan.Zero, "If the source is lost, add --force");
+        var rows = await West.QueryAsync("mirror promote dr --force --execute");
+        Assert.Equal(
+            ["promoted 1", "promoted 0"], rows.Select(row => $"{row.GetProperty("state")} {row.GetProperty("abortedTransactions")}"));
+        Assert.Equal(32 - (await West.ReadAsync("slow")).Split(' ').Length, rows[1].GetProperty("lastKnownLag").GetInt32());
+        await West.WriteAsync("orders", "d");
+        Assert.Equal("a b d", await West.ReadAsync("orders"));
+        Assert.DoesNotContain("mirror", (await West.RunAsync("doctor")).Output);
+
+        await East.Nodes.RestartAsync(1);
+        await transaction.AbortAsync();
+    }
+
+    // Interrupts a planned promotion as soon as it waits for this reason, and asserts that it has not begun.
+    private async Task AssertWaitsAsync(TimeSpan idleTime, string reason, string topic = "orders")
+    {
+        var mirrors = new MirrorAdmin(West.Admin);
+        using var interrupt = new CancellationTokenSource(Polling.Limit);
+        var last = "";
+        void OnWait(string text)
+        {
+            last = text;
+            if (text.Contains(reason, StringComparison.Ordinal))
+            {
+                interrupt.Cancel();
+            }
+        }
+
+        var promotion = new MirrorPromotion(mirrors, "dr", topic.Equals) { IdleTime = idleTime };
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => promotion.RunAsync(OnWait, interrupt.Token));
+        Assert.Contains(reason, last);
+        Assert.All((await mirrors.DescribeAsync("dr", default)).Topics, each => Assert.Equal("Mirroring", $"{each.State}"));
+    }
+}
