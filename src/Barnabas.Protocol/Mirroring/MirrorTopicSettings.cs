@@ -13,7 +13,8 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
     /// <summary>The names of the topic keys.</summary>
     public const string NameKey = "barnabas.mirror.name", SourceKey = "barnabas.mirror.source", StateKey = "barnabas.mirror.state",
         ReasonKey = "barnabas.mirror.reason", ForcedKey = "barnabas.mirror.forced", EndsKey = "barnabas.mirror.ends",
-        PromotedEndsKey = "barnabas.mirror.promoted.ends", CaughtUpKey = "barnabas.mirror.caught.up.ms";
+        PromotedEndsKey = "barnabas.mirror.promoted.ends", CaughtUpKey = "barnabas.mirror.caught.up.ms",
+        FailbacksKey = "barnabas.mirror.failbacks";
 
     /// <summary>An offset takes at most 20 characters, and a value at most 32,767.</summary>
     private const int OffsetsPerKey = 1_500;
@@ -32,6 +33,9 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
 
     /// <summary>A time at which no partition of a compacted topic had lag, in milliseconds since the Unix epoch, or 0.</summary>
     public long CaughtUpMs { get; init; }
+
+    /// <summary>The failbacks of the topic in both directions. If two clusters were promoted from each other, the later has more.</summary>
+    public int Failbacks { get; init; }
 
     /// <summary>Whether clients cannot write to the topic.</summary>
     public bool IsReadOnly => State != MirrorState.Promoted;
@@ -53,6 +57,7 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
                 Ends = ReadOffsets(EndsKey, find) ?? [],
                 PromotedEnds = ReadOffsets(PromotedEndsKey, find) ?? [],
                 CaughtUpMs = long.TryParse(find(CaughtUpKey), CultureInfo.InvariantCulture, out var caughtUpMs) ? caughtUpMs : 0,
+                Failbacks = int.TryParse(find(FailbacksKey), CultureInfo.InvariantCulture, out var failbacks) ? failbacks : 0,
             }
             : null;
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
@@ -60,7 +61,7 @@ internal static class MirrorControlCommands
             plan.Add(copy.Name, mirror.GetState(copy), length, copy.Problem);
             if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
             {
-                await ResyncAsync(admin, mirror, copy, token).ConfigureAwait(false);
+                await ResyncAsync(admin, mirror.Name, copy, token).ConfigureAwait(false);
                 Console.Error.WriteLine($"deleted the copy of {copy.Name}; mirror {mirror.Name} copies it again");
             }
         });
@@ -110,16 +111,24 @@ internal static class MirrorControlCommands
                 + "delete it with 'barnabas topic delete'"
         : null;
 
-    private static async Task ResyncAsync(Admin admin, MirrorStatus mirror, MirrorTopic copy, CancellationToken token)
+    private static async Task ResyncAsync(Admin admin, string name, MirrorTopic copy, CancellationToken token)
     {
-        var mirrors = new MirrorAdmin(admin);
+        var (mirrors, watch) = (new MirrorAdmin(admin), Stopwatch.StartNew());
+        using var display = new WaitDisplay();
+
+        // The source may have lost the topic since the last synchronization.
+        var mirror = await mirrors.WaitAsync(name, status =>
+        {
+            PlanOutput.Reject(FindResyncProblem(status, FindTopic(status, copy.Name)));
+            return status.Error is not null || status.IsSynchronizedWithin(watch.ElapsedMilliseconds) ? null
+                : "the source must confirm that it has the topic";
+        }, display.Show, token).ConfigureAwait(false);
         if (mirror.Synchronizer!.SourceClusterId is var clusterId && clusterId != mirror.Definition.SourceClusterId)
         {
             await mirrors.SetAsync(mirror.Name, MirrorKeys.ClusterId, clusterId, token).ConfigureAwait(false);
         }
 
         await admin.Topics.DeleteAsync(copy.Name, token).ConfigureAwait(false);
-        using var display = new WaitDisplay();
         await mirrors.WaitAsync(
             mirror.Name,
             status => status.Topics.Any(topic => topic.Name == copy.Name && topic.Info.Id != copy.Info.Id && topic.IsReported) ? null

@@ -3,6 +3,7 @@ using System.Globalization;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.Base;
 using Barnabas.Base.Text;
 using Barnabas.Client;
@@ -115,13 +116,23 @@ internal sealed class MirrorCreateCommand
         PlanOutput.Reject(await mirrors.FindUnsupportedAsync(token).ConfigureAwait(false));
         var existing = (await mirrors.ListAsync(token).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
         PlanOutput.Reject(
-            existing is null || parsed.GetValue(_replace) ? null : $"mirror {name} already exists; add --replace to change it");
+            existing is null ? null
+            : !parsed.GetValue(_replace) ? $"mirror {name} already exists; add --replace to change it"
+            : existing.HasOwnRetention && !parsed.Has(_ownRetention)
+                ? $"mirror {name} keeps records that the source has deleted; repeat {_ownRetention.Name}, or delete those records with "
+                    + $"'{_ownRetention.Name} false'"
+            : null);
 
         var connection = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
         await using var _ = connection.ConfigureAwait(false);
         var topics = await CheckAsync(admin, connection, existing, parsed, token).ConfigureAwait(false);
         keys[MirrorKeys.ClusterId] = existing?.SourceClusterId ?? connection.Source.ClusterId;
         await mirrors.SetAsync(name, keys.Concat(connection.Keys).ToDictionary(), token).ConfigureAwait(false);
+        if (keys.Keys.Where(key => keys[key] is null && existing?.Find(key) is not null).ToList() is [_, ..] reset)
+        {
+            Console.Error.WriteLine($"Note: the mirror's omitted settings have their defaults again: {Wording.List(reset)}");
+        }
+
         await WaitForFirstFetchAsync(mirrors, name, topics, token).ConfigureAwait(false);
         Console.Error.WriteLine($"{(existing is null ? "created" : "changed")} mirror {name} of {Wording.Count(topics.Count, "topic")}");
     }

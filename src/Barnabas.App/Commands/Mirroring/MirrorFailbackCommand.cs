@@ -73,7 +73,8 @@ internal static class MirrorFailbackCommand
         {
             table.Add(
                 topic.Name, topic.TailLength,
-                topic.CopyReason is { } reason ? $"save, delete and copy again, because {reason}" : "save, truncate and mirror");
+                topic.CopyReason is { } reason ? $"save, delete and copy again, because {reason}"
+                : $"save, truncate and mirror{(topic.HasDiverged ? "; the logs differ before the point of the promotion" : "")}");
         }
 
         foreach (var topic in plan.Others)

@@ -49,7 +49,7 @@ internal static class MirrorPromoteCommand
 
             CreateTable(promotion.Select(status), before, status, parsed.GetValue(format))
                 .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
-            PrintNotes(promotion, status);
+            PrintNotes(promotion, before);
             if (PlanOutput.Confirm(parsed, execute))
             {
                 Console.Error.WriteLine(
@@ -74,6 +74,7 @@ internal static class MirrorPromoteCommand
         return table;
     }
 
+    // The status is the one before the promotion, because the brokers no longer report the groups of promoted topics.
     private static void PrintNotes(MirrorPromotion promotion, MirrorStatus status)
     {
         foreach (var line in status.GetLines().Where(line => line.State is MirrorStatusLine.Skipped or MirrorStatusLine.Remark))
@@ -87,6 +88,11 @@ internal static class MirrorPromoteCommand
             Console.Error.WriteLine(
                 "This cluster lacks the last known lag, and all records that the source accepted after the last contact.");
             Console.Error.WriteLine("Groups may read records again, and a transaction may be aborted in only some of its partitions.");
+            if (promotion.IsSourceAlive(status))
+            {
+                Console.Error.WriteLine("Note: the source still responds, and accepts records that this cluster will not receive. "
+                    + "Stop its producers. A promotion without --force waits for their last records.");
+            }
         }
     }
 }

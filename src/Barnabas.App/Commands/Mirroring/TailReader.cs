@@ -19,8 +19,6 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
 {
     private const int FetchBytes = 1 << 20;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
-
     private readonly ArrayBufferWriter<byte> _line = new();
 
     private delegate void BatchVisitor(RecordBatchHeader header, ReadOnlySpan<byte> batch);
@@ -44,7 +42,7 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
     private async Task WriteAsync(FailbackTopic topic, int partition, Action<ReadOnlySpan<byte>> output)
     {
         var common = topic.GetCommonEnd(partition);
-        var interrupted = await FindInterruptedAsync(topic.Promoted, partition, common).ConfigureAwait(false);
+        var interrupted = await FindInterruptedAsync(topic.Promoted, partition).ConfigureAwait(false);
         var range =
             new OffsetRange(partition, Math.Max(interrupted.Values.Append(common).Min(), topic.Starts[partition]), topic.Ends[partition]);
         List<(long, long, bool)> markers = [];
@@ -61,7 +59,7 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
         using var decoder = new BatchDecoder((_, _, _) => { });
         await ReadAsync(topic, range, (header, batch) =>
         {
-            if (!header.IsControl && header.LastOffset >= interrupted.GetValueOrDefault(header.ProducerId, common))
+            if (!header.IsControl && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
             {
                 var outcome = header.IsTransactional ? outcomes.Find(header) : null;
                 decoder.ReadBatch(header, batch, range, (in record) =>
@@ -86,22 +84,23 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
     }
 
     // Returns the first offset of each transaction that the promotion aborted, by producer ID. A fetch of the first marker lists them all.
-    private async Task<Dictionary<long, long>> FindInterruptedAsync(MirrorTopic promoted, int partition, long common)
+    private async Task<Dictionary<long, long>> FindInterruptedAsync(MirrorTopic promoted, int partition)
     {
-        if (promoted.Settings.PromotedEnds.ElementAtOrDefault(partition) <= common)
+        var end = promoted.Settings.GetEnd(partition);
+        if (promoted.Settings.GetPromotedEnd(partition) <= end)
         {
             return [];
         }
 
-        using var fetched = await new TopicReader(remote, promoted.Info, readsCommitted: true, Timeout)
-            .FetchAsync(partition, common, 1, cancellationToken).ConfigureAwait(false);
-        return (fetched.Result.Aborted ?? []).Where(each => each.FirstOffset < common).DistinctBy(each => each.ProducerId)
+        using var fetched = await FailbackTopic.CreateReader(remote, promoted.Info, readsCommitted: true)
+            .FetchAsync(partition, end, 1, cancellationToken).ConfigureAwait(false);
+        return (fetched.Result.Aborted ?? []).Where(each => each.FirstOffset < end).DistinctBy(each => each.ProducerId)
             .ToDictionary(each => each.ProducerId, each => each.FirstOffset);
     }
 
     private async Task ReadAsync(FailbackTopic topic, OffsetRange range, BatchVisitor visit)
     {
-        var reader = new TopicReader(local, topic.Local, readsCommitted: false, Timeout);
+        var reader = FailbackTopic.CreateReader(local, topic.Local);
         for (var offset = range.Start; offset < range.End;)
         {
             using var fetched = await reader.FetchAsync(range.Partition, offset, FetchBytes, cancellationToken).ConfigureAwait(false);

@@ -99,6 +99,8 @@ internal static class BarnabasKeys
             For each partition, the offset below which a promoted or truncating topic has the same records as its source.
         barnabas.mirror.promoted.ends | string | null | -
             For each partition of a promoted topic, the first offset that local producers write.
+        barnabas.mirror.failbacks | int | 0 | - | [0,...]
+            The number of failbacks of a mirror topic in both directions, which shows the cluster that was promoted last.
         barnabas.mirror.caught.up.ms | long | 0 | - | [0,...]
             A time at which a mirror topic had no lag, in milliseconds since the Unix epoch.
         """u8;

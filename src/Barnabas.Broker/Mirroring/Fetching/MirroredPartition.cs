@@ -176,7 +176,7 @@ internal sealed class MirroredPartition
         }
 
         var isAbsent = first.BaseOffset >= _end;
-        if (isAbsent ? !IsCompacted : !FetchedBatches.AreSame(_last!.Value, first))
+        if (isAbsent ? !IsCompacted : !MirrorBatches.AreSame(_last!.Value, first))
         {
             OnDiverged(_last!.Value.BaseOffset);
             return -1;

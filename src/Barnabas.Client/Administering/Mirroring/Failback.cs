@@ -1,3 +1,4 @@
+using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Protocol.Mirroring;
 
@@ -42,7 +43,7 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
             await saveTailsAsync(topics).ConfigureAwait(false);
             await LowerOffsetsAsync(topics, cancellationToken).ConfigureAwait(false);
             var truncated = topics.Where(topic => topic.CopyReason is null).ToDictionary(topic => topic.Name);
-            await _mirrors.SetStateAsync(truncated.Keys, MirrorState.Truncating, topic => truncated[topic].FormatEnds(), cancellationToken)
+            await _mirrors.SetStateAsync(truncated.Keys, MirrorState.Truncating, topic => GetKeys(truncated[topic]), cancellationToken)
                 .ConfigureAwait(false);
             if (topics.Where(topic => topic.CopyReason is not null).Select(topic => topic.Name).ToList() is [_, ..] copied)
             {
@@ -57,16 +58,23 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
         return topics;
     }
 
+    private static KeyValuePair<string, string> FormatFailbacks(int count) =>
+        new(MirrorTopicSettings.FailbacksKey, count.ToString(CultureInfo.InvariantCulture));
+
+    // The failback counts only from its truncation on. Until then, either cluster can still become the mirror of the other.
+    private static IEnumerable<KeyValuePair<string, string>> GetKeys(FailbackTopic truncated) => MirrorTopicSettings
+        .FormatOffsets(MirrorTopicSettings.EndsKey, truncated.Local.Partitions.Select(each => truncated.GetCommonEnd(each.Partition)))
+        .Append(FormatFailbacks(truncated.Promoted.Settings.Failbacks + 1));
+
     private static FailbackTopic Measure(FailbackTopic planned, MirrorTopic frozen) => planned with
     {
         Local = frozen.Info,
         Starts = [.. frozen.Partitions.Select(each => each.LogStartOffset)],
         Ends = [.. frozen.Partitions.Select(each => each.LogEndOffset)],
         CopyReason = planned.CopyReason ?? frozen.Partitions.Select(each =>
-            each.LogEndOffset < planned.GetCommonEnd(each.Partition) ? $"partition {each.Partition} has lost records that were mirrored"
-            : Math.Max(each.LogStartOffset, each.CleanedOffset) > planned.GetCommonEnd(each.Partition)
+            Math.Max(each.LogStartOffset, each.CleanedOffset) > planned.GetCommonEnd(each.Partition)
                 ? $"retention or compaction has passed the point of the promotion in partition {each.Partition}"
-            : null).FirstOrDefault(reason => reason is not null),
+                : null).FirstOrDefault(reason => reason is not null),
     };
 
     private string? FindObstacle(MirrorStatus status, HashSet<Uuid> deleted)
@@ -94,12 +102,12 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
     // Once the ISR has each leader's whole log, the tail is readable, and no record of it can be acknowledged later.
     private async Task<List<FailbackTopic>> FreezeAsync(Action<string> onWait, CancellationToken cancellationToken)
     {
-        var sources = plan.Pending.ToDictionary(
-            topic => topic.Name, topic => MirrorTopicSettings.FormatSource(plan.SourceClusterId, topic.Promoted.Info.Id));
-        await _mirrors.SetStateAsync(
-            sources.Keys, MirrorState.Paused,
-            topic => [new(MirrorTopicSettings.NameKey, name), new(MirrorTopicSettings.SourceKey, sources[topic])], cancellationToken)
-            .ConfigureAwait(false);
+        var promoted = plan.Pending.ToDictionary(topic => topic.Name, topic => topic.Promoted);
+        await _mirrors.SetStateAsync(promoted.Keys, MirrorState.Paused, topic =>
+        [
+            new(MirrorTopicSettings.NameKey, name), FormatFailbacks(promoted[topic].Settings.Failbacks),
+            new(MirrorTopicSettings.SourceKey, MirrorTopicSettings.FormatSource(plan.SourceClusterId, promoted[topic].Info.Id)),
+        ], cancellationToken).ConfigureAwait(false);
         var status = await _mirrors.WaitAsync(
             name,
             status => plan.Pending.Select(topic => Find(status, topic))

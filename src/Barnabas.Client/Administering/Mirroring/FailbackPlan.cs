@@ -1,4 +1,4 @@
-using Barnabas.Protocol.Mirroring;
+using Barnabas.Client.Browsing;
 
 namespace Barnabas.Client.Administering.Mirroring;
 
@@ -7,22 +7,29 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <param name="Promoted">The topic in the cluster that took over.</param>
 /// <param name="Starts">The log start offset of each local partition.</param>
 /// <param name="Ends">The end offset of each local partition.</param>
+/// <param name="CommonEnds">For each local partition, the offset below which both clusters have the same records.</param>
 /// <param name="CopyReason">Why the topic must be deleted and copied again, or null if it can be truncated.</param>
 internal sealed record FailbackTopic(
-    TopicInfo Local, MirrorTopic Promoted, IReadOnlyList<long> Starts, IReadOnlyList<long> Ends, string? CopyReason)
+    TopicInfo Local, MirrorTopic Promoted, IReadOnlyList<long> Starts, IReadOnlyList<long> Ends, IReadOnlyList<long> CommonEnds,
+    string? CopyReason)
 {
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
+
     public string Name => Local.Name;
 
     /// <summary>The offsets that only the old source has.</summary>
     public long TailLength =>
         Ends.Select((end, partition) => Math.Max(end - Math.Max(GetCommonEnd(partition), Starts[partition]), 0)).Sum();
 
-    /// <summary>Returns the offset below which both clusters have the same records in a partition.</summary>
-    public long GetCommonEnd(int partition) => Promoted.Settings.Ends.ElementAtOrDefault(partition);
+    /// <summary>Whether the logs already differ before the point of the promotion.</summary>
+    public bool HasDiverged => CommonEnds.Zip(Promoted.Settings.Ends).Any(ends => ends.First < ends.Second);
 
-    /// <summary>Returns the keys with which the topic becomes <see cref="MirrorState.Truncating"/>.</summary>
-    public IEnumerable<KeyValuePair<string, string>> FormatEnds() =>
-        MirrorTopicSettings.FormatOffsets(MirrorTopicSettings.EndsKey, Local.Partitions.Select(each => GetCommonEnd(each.Partition)));
+    /// <summary>Creates a reader for the topic of either cluster.</summary>
+    public static TopicReader CreateReader(Admin admin, TopicInfo topic, bool readsCommitted = false) =>
+        new(admin, topic, readsCommitted, ReadTimeout);
+
+    /// <summary>Returns a partition's entry of <see cref="CommonEnds"/>, or 0 for a partition that was added after the plan.</summary>
+    public long GetCommonEnd(int partition) => CommonEnds.ElementAtOrDefault(partition);
 }
 
 /// <summary>What remains to do for a failback. Immutable.</summary>

@@ -79,13 +79,13 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
     }
 
     private static string? FindProblem(TopicInfo local, MirrorTopicSettings? own, MirrorTopic promoted, bool follows) =>
-        local.Id != promoted.Settings.SourceTopicId
+        // Each cluster has been promoted from the other. A topic with a new ID was copied again by its failback.
+        follows && own!.State == MirrorState.Promoted
+        && (own.Failbacks > promoted.Settings.Failbacks || local.Id != promoted.Settings.SourceTopicId)
+            ? $"topic {local.Name} has already returned to this cluster; to mirror it to the other one, swap --brokers and --from"
+        : local.Id != promoted.Settings.SourceTopicId
             ? $"the local topic {local.Name} is not the one that was mirrored, because it was recreated; export and delete it"
         : !follows && own is { State: not MirrorState.Promoted } ? $"the local topic {local.Name} belongs to the mirror '{own.Mirror}'"
-
-        // Each cluster has been promoted from the other. The later promotion has the higher offsets.
-        : follows && own!.State == MirrorState.Promoted && own.Ends.Zip(promoted.Settings.Ends).Any(ends => ends.First > ends.Second)
-            ? $"topic {local.Name} has already returned to this cluster; to mirror it to the other one, swap --brokers and --from"
         : null;
 
     private static async Task<long[]> GetOffsetsAsync(
@@ -102,17 +102,20 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
         var ends = await GetOffsetsAsync(topic, each => local.Topics.GetEndOffsetsAsync(each, token)).ConfigureAwait(false);
         var remoteStarts =
             await GetOffsetsAsync(promoted.Info, each => remote.Topics.GetBeginningOffsetsAsync(each, token)).ConfigureAwait(false);
+        var commonEnds = await new CommonEndFinder(
+            FailbackTopic.CreateReader(local, topic), FailbackTopic.CreateReader(remote, promoted.Info), promoted.Settings)
+            .FindAsync(starts, ends, token).ConfigureAwait(false);
         var reason = topic.Partitions.Count > promoted.Settings.Ends.Count ? "it has partitions that were never mirrored"
-            : remoteStarts.Zip(promoted.Settings.Ends).Any(each => each.First > each.Second)
+            : remoteStarts.Zip(commonEnds).Any(each => each.First > each.Second)
                 ? "the other cluster has deleted the first records after its promotion"
-            : await MayLackTombstonesAsync(promoted, token).ConfigureAwait(false)
+            : await MayLackTombstonesAsync(promoted, commonEnds, token).ConfigureAwait(false)
                 ? $"the other cluster has records after its promotion that are older than {DeleteRetentionKey}"
             : null;
-        return new FailbackTopic(topic, promoted, starts, ends, reason);
+        return new FailbackTopic(topic, promoted, starts, ends, commonEnds, reason);
     }
 
     // Without the tombstones that the cleaner has removed, deleted keys would stay in the local log.
-    private async Task<bool> MayLackTombstonesAsync(MirrorTopic promoted, CancellationToken token)
+    private async Task<bool> MayLackTombstonesAsync(MirrorTopic promoted, List<long> commonEnds, CancellationToken token)
     {
         var config = await remote.Configs.GetTopicValuesAsync([promoted.Name], [CleanupPolicyKey, DeleteRetentionKey], token)
             .ConfigureAwait(false);
@@ -126,7 +129,7 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
         var ends = await GetOffsetsAsync(promoted.Info, each => remote.Topics.GetEndOffsetsAsync(each, token)).ConfigureAwait(false);
         var recent =
             await GetOffsetsAsync(promoted.Info, each => remote.Topics.GetOffsetsForTimeAsync(each, horizon, token)).ConfigureAwait(false);
-        return promoted.Settings.Ends.Where((common, partition) => Math.Min(recent[partition], ends[partition]) > common).Any();
+        return commonEnds.Where((common, partition) => Math.Min(recent[partition], ends[partition]) > common).Any();
     }
 
     // The original patterns also cover the topics that were created during the outage. A mirror of this cluster keeps its own patterns.

@@ -45,7 +45,7 @@ internal sealed class MirrorAdmin(Admin admin)
         string[] keys =
         [
             MirrorTopicSettings.NameKey, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, MirrorTopicSettings.ReasonKey,
-            MirrorTopicSettings.ForcedKey,
+            MirrorTopicSettings.ForcedKey, MirrorTopicSettings.FailbacksKey,
             .. new[] { MirrorTopicSettings.EndsKey, MirrorTopicSettings.PromotedEndsKey }
                 .SelectMany(key => MirrorTopicSettings.FormatOffsets(key, offsets), (_, pair) => pair.Key),
         ];

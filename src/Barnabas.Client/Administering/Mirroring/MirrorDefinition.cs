@@ -13,8 +13,12 @@ internal sealed record MirrorDefinition(string Name, IReadOnlyDictionary<string,
     /// <summary>The ID of the source cluster, or null before the first contact.</summary>
     public string? SourceClusterId => Find(MirrorKeys.ClusterId);
 
-    public bool IsPaused => bool.TryParse(Find(MirrorKeys.Paused), out var isPaused) && isPaused;
+    public bool IsPaused => IsTrue(MirrorKeys.Paused);
+
+    public bool HasOwnRetention => IsTrue(MirrorKeys.OwnRetention);
 
     /// <summary>Returns the value of a key, or null if it is not set or is a secret.</summary>
     public string? Find(string key) => Keys.GetValueOrDefault(key);
+
+    private bool IsTrue(string key) => bool.TryParse(Find(key), out var value) && value;
 }

@@ -28,6 +28,10 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     /// <summary>Returns the selected topics, including those that are already promoted.</summary>
     public List<MirrorTopic> Select(MirrorStatus status) => [.. status.Topics.Where(topic => selects(topic.Name))];
 
+    /// <summary>Returns whether the source has just responded for a selected topic.</summary>
+    public bool IsSourceAlive(MirrorStatus status) =>
+        Select(status).Exists(topic => topic is { Problem: null, SourceAgeMs: < MaxSourceAgeMs });
+
     /// <summary>Returns what prevents the promotion and does not end by waiting.</summary>
     public IEnumerable<string> FindProblems(MirrorStatus status)
     {
@@ -66,6 +70,9 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
 
         var topics = Select(before);
         KeyValuePair<string, string>[] keys = IsForced ? [new(MirrorTopicSettings.ForcedKey, "true")] : [];
+
+        // The log of an unfinished failback differs from the source's, so the brokers must not copy the source's group offsets.
+        var unfinished = topics.Where(topic => topic.State == MirrorState.Paused).Select(topic => topic.Name).ToHashSet();
         await BeginAsync(topics.Where(IsWaiting)).ConfigureAwait(false);
         foreach (var topic in topics.Where(topic => IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))
         {
@@ -89,8 +96,10 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         await mirrors.WaitUntilWritableAsync(name, ids, cancellationToken).ConfigureAwait(false);
         return (before, after);
 
-        Task BeginAsync(IEnumerable<MirrorTopic> begun) =>
-            mirrors.SetStateAsync(begun.Select(topic => topic.Name), MirrorState.Promoting, _ => keys, cancellationToken);
+        Task BeginAsync(IEnumerable<MirrorTopic> begun) => mirrors.SetStateAsync(
+            begun.Select(topic => topic.Name), MirrorState.Promoting,
+            topic => unfinished.Contains(topic) ? [.. keys, new(MirrorTopicSettings.ReasonKey, "its failback was not complete")] : keys,
+            cancellationToken);
     }
 
     private static bool IsWaiting(MirrorTopic topic) => topic.State is not (MirrorState.Promoting or MirrorState.Promoted);
@@ -106,7 +115,7 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
                 ? $"the source must receive no record for {Wording.Count((long)IdleTime.TotalSeconds, "second")}; stop its producers"
 
             // Only a synchronization after the start has found all topics and partitions.
-            : status.Synchronizer is not { SyncAgeMs: >= 0 and var ageMs } || ageMs > elapsedMs
+            : !status.IsSynchronizedWithin(elapsedMs)
                 || topics.Exists(topic => topic.SourceAgeMs > Math.Min(elapsedMs - TransitMs, MaxSourceAgeMs))
                 ? "the source must confirm its state" : null;
     }

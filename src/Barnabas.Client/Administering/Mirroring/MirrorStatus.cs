@@ -49,6 +49,9 @@ internal sealed record MirrorStatus(
         }
     }
 
+    /// <summary>Returns whether a synchronization without an error has started within the last milliseconds.</summary>
+    public bool IsSynchronizedWithin(long ms) => Synchronizer is { SyncAgeMs: >= 0 and var ageMs } && ageMs <= ms;
+
     /// <summary>Returns the lines for the topics, followed by those about the whole mirror.</summary>
     public List<MirrorStatusLine> GetLines()
     {

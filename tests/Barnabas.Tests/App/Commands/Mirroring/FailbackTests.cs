@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Barnabas.App.Commands.Mirroring;
 using Barnabas.Client;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 
@@ -47,6 +48,49 @@ public sealed class FailbackTests : MirroredClusters
         await East.AssertAsync(Failback.Replace("tail", "again"), "has already returned to this cluster", code: 1);
         await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
         await West.WaitForEndAsync("orders", 10);
+    }
+
+    [Fact]
+    public async Task Records_at_offsets_that_the_old_source_has_lost_and_reused_are_saved()
+    {
+        await MirrorAsync();
+        await East.WriteAsync("orders", "c", "d", "e");
+        await West.WaitForEndAsync("orders", 5);
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.WriteAsync("orders", "west");
+
+        // A power failure loses the last two batches.
+        await East.Nodes.KillAsync(1);
+        var segment = Directory.GetFiles(East.Nodes.DataDirectory, "*.log", SearchOption.AllDirectories)
+            .Single(file => file.Contains("orders-0", StringComparison.Ordinal));
+        var (bytes, length) = (File.ReadAllBytes(segment), 0);
+        while (RecordBatchHeader.TryRead(bytes.AsSpan(length), out var header) && header.BaseOffset < 3)
+        {
+            length += (int)header.SizeBytes;
+        }
+
+        File.WriteAllBytes(segment, bytes[..length]);
+        await East.Nodes.RestartAsync(1);
+        await East.WriteAsync("orders", "x", "y", "z");
+
+        await East.AssertAsync(Failback, "the logs differ before the point of the promotion");
+        Assert.Equal(["x", "y", "z"], ReadTail());
+        await East.WaitForEndAsync("orders", 6);
+        Assert.Equal("a b c d e west", await East.ReadAsync("orders"));
+    }
+
+    [Fact]
+    public async Task Failback_of_the_last_drill_is_rejected_although_both_promotions_have_the_same_offsets()
+    {
+        await MirrorAsync();
+        await West.AssertAsync("mirror promote dr --force --execute", "the source still responds");
+        await East.AssertAsync(Failback, "saved 0 records");
+        await East.AssertAsync("mirror promote dr --force --execute");
+        await East.WriteAsync("orders", "c");
+
+        await East.AssertAsync(Failback.Replace("tail", "again"), "has already returned to this cluster", code: 1);
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
+        await West.WaitForEndAsync("orders", 3);
     }
 
     [Fact]
@@ -107,6 +151,9 @@ public sealed class FailbackTests : MirroredClusters
             await East.WaitForEndAsync(topic, 4);
             Assert.Equal(await West.ReadAsync(topic), await East.ReadAsync(topic));
         }
+
+        await East.AssertAsync("mirror promote dr --force --execute");
+        await East.AssertAsync(Failback.Replace("tail", "again"), "topic grown has already returned to this cluster", code: 1);
     }
 
     [Fact]

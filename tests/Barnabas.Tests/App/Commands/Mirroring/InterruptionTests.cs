@@ -71,6 +71,23 @@ public sealed class InterruptionTests : MirroredClusters
         }
     }
 
+    [Fact]
+    public async Task Cluster_that_is_promoted_during_its_failback_keeps_its_offsets_and_the_other_saves_its_records()
+    {
+        await MirrorAsync();
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await Task.WhenAll(East.WriteAsync("orders", "e1", "e2", "e3"), West.WriteAsync("orders", "w1", "w2"));
+        await Task.WhenAll(East.CommitAsync("billing", "orders", 2), West.CommitAsync("billing", "orders", 4));
+        await InterruptAsync(East, $"mirror failback dr --from {West.Address} --save {At("east.jsonl")} --execute", ApiKey.ListGroups, 1);
+        await East.AssertAsync("mirror resume dr", "the failback of topic orders is not complete", code: 1);
+
+        await East.AssertAsync("mirror promote dr --force --execute");
+        Assert.Equal(2, await East.GetOffsetAsync("billing", "orders"));
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("west.jsonl")} --execute", "saved 2 records");
+        await West.WaitForEndAsync("orders", 5);
+        Assert.Equal("a b e1 e2 e3", await West.ReadAsync("orders"));
+    }
+
     private static async Task InterruptAsync(Site site, string command, ApiKey api, int completed)
     {
         var faults = site.Nodes.GetFaults(1);

@@ -72,6 +72,10 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.ExpectAsync("mirror status dr -o jsonl", "\"topic\":\"payments\",\"state\":\"skipped\"");
         await West.AssertAsync($"mirror create dr --from {East.Address} --topics orders --throttle 1MB --replace", "changed mirror dr");
         Assert.Equal("1000000", (await new MirrorAdmin(West.Admin).FindAsync("dr", default)).Find("max.bytes.per.second"));
+        var replace = $"mirror create dr --from {East.Address} --topics orders --replace";
+        await West.AssertAsync($"{replace} --own-retention", "have their defaults again: max.bytes.per.second");
+        await West.AssertAsync(replace, "keeps records that the source has deleted", code: 1);
+        await West.AssertAsync($"{replace} --own-retention false", "changed mirror dr");
 
         await West.AssertAsync("mirror delete dr --execute", "mirror dr still has orders", code: 1);
         await West.AssertAsync("mirror promote dr", "Nothing was changed");
@@ -113,6 +117,18 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync("doctor", "mirror dr does not advance", code: 1);
         await West.AssertAsync("mirror resync dr trimmed --execute", "the brokers have no contact with the source", code: 1);
         await West.AssertAsync($"mirror create second --from {East.Address} --topics x", "cannot connect to", code: 1);
+    }
+
+    [Fact]
+    public async Task Resync_does_not_trust_a_synchronization_from_before_its_start()
+    {
+        await MirrorAsync();
+        await West.AssertAsync("config set broker all barnabas.mirror.dr.sync.interval.ms=2000");
+        await West.AssertAsync("mirror resync dr orders", "Nothing was changed");
+        await East.Admin.Topics.DeleteAsync("orders");
+
+        await West.AssertAsync("mirror resync dr orders --execute", "the source has no topic orders", code: 1);
+        Assert.Equal("a b", await West.ReadAsync("orders"));
     }
 
     [Fact]

@@ -1,0 +1,73 @@
+using Barnabas.Client.Browsing;
+using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Client.Administering.Mirroring;
+
+/// <summary>
+/// Finds the offsets below which an old source and a promoted topic have the same records. That is normally the point of the promotion.
+/// It is earlier if the old source has lost records that were mirrored, as in a power failure, and may have reused their offsets.
+/// Immutable.
+/// </summary>
+/// <param name="local">Reads the topic in the old source.</param>
+/// <param name="remote">Reads the promoted topic.</param>
+/// <param name="promoted">The promoted topic's settings.</param>
+internal sealed class CommonEndFinder(TopicReader local, TopicReader remote, MirrorTopicSettings promoted)
+{
+    private const int MaxConcurrentPartitions = 16;
+
+    /// <summary>Returns the common end of each local partition.</summary>
+    /// <param name="starts">The log start offset of each local partition.</param>
+    /// <param name="ends">The end offset of each local partition.</param>
+    /// <param name="cancellationToken">Interrupts the reads.</param>
+    public async Task<List<long>> FindAsync(long[] starts, long[] ends, CancellationToken cancellationToken)
+    {
+        var found = new List<long>();
+        foreach (var chunk in Enumerable.Range(0, ends.Length).Chunk(MaxConcurrentPartitions))
+        {
+            found.AddRange(await Task.WhenAll(chunk.Select(partition => FindAsync(
+                partition, starts[partition], Math.Clamp(promoted.GetEnd(partition), 0, ends[partition]), cancellationToken)))
+                .ConfigureAwait(false));
+        }
+
+        return found;
+    }
+
+    // Returns null if retention or compaction has removed the batch. An empty batch without a producer may exist in only one cluster.
+    private static async Task<RecordBatchHeader?> ReadAsync(TopicReader reader, int partition, long offset, CancellationToken token)
+    {
+        using var fetched = await reader.FetchAsync(partition, offset, 1, token).ConfigureAwait(false);
+        return RecordBatchHeader.TryRead(fetched.Bytes, out var header) && header.BaseOffset <= offset
+            && header is not { RecordCount: 0, HasProducerId: false } ? header : null;
+    }
+
+    private async Task<long> FindAsync(int partition, long start, long end, CancellationToken token)
+    {
+        // If the last batches cannot be compared, only a failure before the promotion suggests that the logs differ.
+        if (end <= start || ((await CompareAsync(partition, end - 1, token).ConfigureAwait(false))?.IsSame ?? promoted.Reason is null))
+        {
+            return end;
+        }
+
+        // A batch that cannot be compared counts as different, so the result can be too low but never too high.
+        var common = 0L;
+        for (var (low, high) = (start, end - 1); low < high;)
+        {
+            var middle = low + ((high - low) / 2);
+            if (await CompareAsync(partition, middle, token).ConfigureAwait(false) is (true, var next))
+            {
+                common = low = next;
+            }
+            else
+            {
+                high = middle;
+            }
+        }
+
+        return common;
+    }
+
+    private async Task<(bool IsSame, long NextOffset)?> CompareAsync(int partition, long offset, CancellationToken token) =>
+        await Task.WhenAll(ReadAsync(local, partition, offset, token), ReadAsync(remote, partition, offset, token)).ConfigureAwait(false)
+            is [{ } own, { } other] ? (MirrorBatches.AreSame(own, other), own.NextOffset) : null;
+}
