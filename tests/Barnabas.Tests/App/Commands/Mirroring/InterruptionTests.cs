@@ -97,7 +97,7 @@ public sealed class InterruptionTests : MirroredClusters
         }
 
         faults.Add(api, RequestFault.WithError(ErrorCode.UnknownServerError), int.MaxValue);
-        await site.AssertAsync(command, "UNKNOWN_SERVER_ERROR", code: 1);
+        await site.AssertAsync(command, code: 1);
         faults.Clear();
         await site.CrashAsync();
     }

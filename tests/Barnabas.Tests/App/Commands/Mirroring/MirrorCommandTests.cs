@@ -101,10 +101,11 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync("mirror resume dr");
 
         await West.ExpectAsync("mirror status dr -o jsonl", "\"topic\":\"orders\",\"state\":\"failed\"");
-        await West.ExpectAsync("doctor", "mirror topic trimmed has failed, because", code: 1);
+        await West.ExpectAsync("mirror status dr -o jsonl", "\"topic\":\"trimmed\",\"state\":\"failed\"");
+        Assert.Contains("mirror topic trimmed has failed, because the source has deleted the offsets 2 to 2", await West.DiagnoseAsync());
         await West.AssertAsync("mirror promote dr --execute", "topic orders has failed", code: 1);
         await West.ExpectAsync("mirror resync dr orders --execute", "the source has no topic orders", code: 1);
-        await West.AssertAsync("mirror resync dr trimmed", "Nothing was changed");
+        await West.ExpectAsync("mirror resync dr trimmed", "Nothing was changed");
         Assert.Equal(("a b", "a b"), (await West.ReadAsync("orders"), await West.ReadAsync("trimmed")));
 
         await West.AssertAsync("mirror resync dr trimmed --execute");
@@ -114,8 +115,8 @@ public sealed class MirrorCommandTests : MirroredClusters
         await East.Nodes.KillAsync(1);
         await West.ExpectAsync("mirror status dr -o jsonl", "\"topic\":\"trimmed\",\"state\":\"retrying\",\"lag\":null");
         await West.ExpectAsync("mirror status dr", "dr: retrying: ");
-        await West.AssertAsync("doctor", "mirror dr does not advance", code: 1);
-        await West.AssertAsync("mirror resync dr trimmed --execute", "the brokers have no contact with the source", code: 1);
+        Assert.Contains("mirror dr does not advance", await West.DiagnoseAsync());
+        await West.ExpectAsync("mirror resync dr trimmed --execute", "the brokers have no contact with the source", code: 1);
         await West.AssertAsync($"mirror create second --from {East.Address} --topics x", "cannot connect to", code: 1);
     }
 

@@ -2,13 +2,14 @@ using System.Text.Json;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Browsing;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 
 /// <summary>One cluster of a test about mirrors, with its commands and clients. Owned by that test.</summary>
-internal sealed class Site(EmbeddedCluster nodes, int count) : IAsyncDisposable
+internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
 {
     public EmbeddedCluster Nodes => nodes;
 
@@ -16,14 +17,14 @@ internal sealed class Site(EmbeddedCluster nodes, int count) : IAsyncDisposable
 
     public Admin Admin { get; } = new(new AdminOptions { BootstrapServers = nodes.BootstrapServers });
 
-    public static async Task<Site> StartAsync(int count = 1, params KeyValuePair<string, string>[] settings)
+    public static async Task<Site> StartAsync(params KeyValuePair<string, string>[] settings)
     {
         var config = new Dictionary<string, string>(settings)
         {
             ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1",
             ["group.initial.rebalance.delay.ms"] = "0",
         };
-        return new(await EmbeddedCluster.StartAsync(count, new EmbeddedClusterOptions { Config = config }), count);
+        return new(await EmbeddedCluster.StartAsync(1, new EmbeddedClusterOptions { Config = config }));
     }
 
     /// <summary>Runs a command against this cluster. The line is split at spaces.</summary>
@@ -53,9 +54,15 @@ internal sealed class Site(EmbeddedCluster nodes, int count) : IAsyncDisposable
     public async Task<List<JsonElement>> QueryAsync(string line) =>
         [.. (await RunAsync($"{line} -o jsonl")).Lines.Select(row => JsonDocument.Parse(row).RootElement)];
 
+    /// <summary>Returns what <c>barnabas doctor</c> reports about mirrors.</summary>
+    public async Task<string> DiagnoseAsync() =>
+        string.Join('\n', (await MirrorDiagnosis.RunAsync(Admin, default)).Select(finding => finding.Message));
+
     public Producer<string?, string> CreateProducer(string? transactionalId = null) =>
-        new(new ProducerOptions { BootstrapServers = Address, TransactionalId = transactionalId, LingerMs = 0,
-            TransactionTimeoutMs = 600_000 });
+        new(new ProducerOptions
+        {
+            BootstrapServers = Address, TransactionalId = transactionalId, LingerMs = 0, TransactionTimeoutMs = 600_000,
+        });
 
     /// <summary>Writes each value to partition 0, with itself as the key.</summary>
     public async Task WriteAsync(string topic, params string[] values)
@@ -105,11 +112,11 @@ internal sealed class Site(EmbeddedCluster nodes, int count) : IAsyncDisposable
     public async Task<long?> GetOffsetAsync(string group, string topic) =>
         (await Admin.Groups.GetOffsetsAsync(group)).GetValueOrDefault(new(topic, 0))?.Offset;
 
-    /// <summary>Kills all nodes, and starts them again.</summary>
+    /// <summary>Kills the node, and starts it again.</summary>
     public async Task CrashAsync()
     {
-        await Task.WhenAll(Enumerable.Range(1, count).Select(nodes.KillAsync));
-        await Task.WhenAll(Enumerable.Range(1, count).Select(nodes.RestartAsync));
+        await nodes.KillAsync(1);
+        await nodes.RestartAsync(1);
     }
 
     public async ValueTask DisposeAsync()
@@ -123,8 +130,9 @@ internal sealed class Site(EmbeddedCluster nodes, int count) : IAsyncDisposable
 
     private static string Check(string line, ShellResult result, string text, int code)
     {
-        Assert.True(IsExpected(result, text, code), $"{line}: expected exit code {code} and '{text}', but got {result}");
-        return result.Output + result.Errors;
+        var output = result.Output + result.Errors;
+        Assert.True(IsExpected(result, text, code), $"{line}: expected exit code {code} and '{text}', but got {result.Code}:\n{output}");
+        return output;
     }
 }
 
@@ -137,11 +145,9 @@ public abstract class MirroredClusters : IAsyncLifetime
 
     private protected Site West { get; private set; } = null!;
 
-    private protected virtual int NodeCount => 1;
-
     public async Task InitializeAsync()
     {
-        var sites = await Task.WhenAll(Site.StartAsync(NodeCount), Site.StartAsync(NodeCount));
+        var sites = await Task.WhenAll(Site.StartAsync(), Site.StartAsync());
         (East, West) = (sites[0], sites[1]);
         await CreateTopicAsync("orders");
     }
@@ -157,7 +163,7 @@ public abstract class MirroredClusters : IAsyncLifetime
     /// <summary>Creates a topic in east with two partitions, and the values a and b in the first.</summary>
     protected async Task CreateTopicAsync(string topic, string options = "")
     {
-        await East.AssertAsync($"topic create {topic} -p 2 -r {NodeCount} {options}".TrimEnd());
+        await East.AssertAsync($"topic create {topic} -p 2 {options}".TrimEnd());
         await East.WriteAsync(topic, "a", "b");
     }
 

@@ -49,7 +49,7 @@ public sealed class PromotionTests : MirroredClusters
         Assert.Equal(32 - (await West.ReadAsync("slow")).Split(' ').Length, rows[1].GetProperty("lastKnownLag").GetInt32());
         await West.WriteAsync("orders", "d");
         Assert.Equal("a b d", await West.ReadAsync("orders"));
-        Assert.DoesNotContain("mirror", (await West.RunAsync("doctor")).Output);
+        Assert.Empty(await West.DiagnoseAsync());
 
         await East.Nodes.RestartAsync(1);
         await transaction.AbortAsync();
