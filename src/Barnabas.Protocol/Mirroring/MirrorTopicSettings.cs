@@ -14,7 +14,8 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
     public const string NameKey = "barnabas.mirror.name", SourceKey = "barnabas.mirror.source", StateKey = "barnabas.mirror.state",
         ReasonKey = "barnabas.mirror.reason", ForcedKey = "barnabas.mirror.forced", EndsKey = "barnabas.mirror.ends",
         PromotedEndsKey = "barnabas.mirror.promoted.ends", CaughtUpKey = "barnabas.mirror.caught.up.ms",
-        FailbacksKey = "barnabas.mirror.failbacks";
+        FailbacksKey = "barnabas.mirror.failbacks", LastLagKey = "barnabas.mirror.last.lag",
+        LastContactKey = "barnabas.mirror.last.contact.ms";
 
     /// <summary>An offset takes at most 20 characters, and a value at most 32,767.</summary>
     private const int OffsetsPerKey = 1_500;
@@ -37,6 +38,12 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
     /// <summary>The failbacks of the topic in both directions. If two clusters were promoted from each other, the later has more.</summary>
     public int Failbacks { get; init; }
 
+    /// <summary>The last known lag in offsets when the latest promotion began, or -1.</summary>
+    public long LastLag { get; init; } = -1;
+
+    /// <summary>The milliseconds from the source's last response to the start of the latest promotion, or -1.</summary>
+    public long LastContactMs { get; init; } = -1;
+
     /// <summary>Whether clients cannot write to the topic.</summary>
     public bool IsReadOnly => State != MirrorState.Promoted;
 
@@ -58,6 +65,8 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
                 PromotedEnds = ReadOffsets(PromotedEndsKey, find) ?? [],
                 CaughtUpMs = long.TryParse(find(CaughtUpKey), CultureInfo.InvariantCulture, out var caughtUpMs) ? caughtUpMs : 0,
                 Failbacks = int.TryParse(find(FailbacksKey), CultureInfo.InvariantCulture, out var failbacks) ? failbacks : 0,
+                LastLag = long.TryParse(find(LastLagKey), CultureInfo.InvariantCulture, out var lag) ? lag : -1,
+                LastContactMs = long.TryParse(find(LastContactKey), CultureInfo.InvariantCulture, out var contactMs) ? contactMs : -1,
             }
             : null;
 

@@ -202,7 +202,7 @@ public sealed class KafkaSourceTests : IDisposable
         void Expect(string text) => Assert.Contains(text, Polling.Retry(
             () => Run(target, create), result => result.ExitCode != 0 && !result.Errors.Contains(text, StringComparison.Ordinal)).Errors);
 
-        Expect("SASL_AUTHENTICATION_FAILED");
+        Expect("Authentication failed");
         Command.Run(
             Checkout.Program, ["user", "add", SaslSettings.User, "--brokers", source.Bootstrap],
             Encoding.UTF8.GetBytes(SaslSettings.Password)).Succeeded();

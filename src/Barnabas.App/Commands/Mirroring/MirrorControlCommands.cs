@@ -75,6 +75,7 @@ internal static class MirrorControlCommands
         {
             var mirrors = new MirrorAdmin(admin);
             var mirror = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
+            PlanOutput.Reject(mirror.Topics.Select(FindFailbackProblem));
             var active = mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).Select(topic => topic.Name).ToList();
             PlanOutput.Reject(active.Count == 0 ? null
                 : $"mirror {mirror.Name} still has {Wording.List(active)}; promote them, or pause the mirror and delete them");

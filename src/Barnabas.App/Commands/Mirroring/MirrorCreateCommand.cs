@@ -175,8 +175,9 @@ internal sealed class MirrorCreateCommand
         PlanOutput.Reject(
             topics.Count > 0 || parsed.GetValue(_allowEmpty) ? null
                 : $"{unmatched.FirstOrDefault() ?? $"{_exclude.Name} omits every topic"} ({_allowEmpty.Name} waits for such topics)",
-            taken.Count == 0 ? null : $"this cluster already has the topic{(taken.Count > 1 ? "s" : "")} {Wording.List(taken)}; "
-                + $"a mirror creates its topics, so delete them or add {_exclude.Name}",
+            taken.Count == 0 ? null : $"this cluster already has the topic{(taken.Count > 1 ? "s" : "")} {Wording.List(taken)}, and a "
+                + $"mirror creates its topics. Check that --brokers names the target, or add {_exclude.Name}. To reverse a promoted "
+                + "mirror, use 'barnabas mirror failback'",
             copiesAcls ? await FindAclProblemAsync(connection.Admin, "source", token).ConfigureAwait(false) : null,
             copiesAcls ? await FindAclProblemAsync(admin, "target", token).ConfigureAwait(false) : null);
 

@@ -47,7 +47,7 @@ internal static class MirrorPromoteCommand
                 (before, status) = await promotion.RunAsync(display.Show, token).ConfigureAwait(false);
             }
 
-            CreateTable(promotion.Select(status), before, status, parsed.GetValue(format))
+            CreateTable(promotion.Select(status), status, parsed.GetValue(format))
                 .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
             PrintNotes(promotion, before);
             if (PlanOutput.Confirm(parsed, execute))
@@ -59,16 +59,16 @@ internal static class MirrorPromoteCommand
         });
     }
 
-    private static Table CreateTable(List<MirrorTopic> topics, MirrorStatus before, MirrorStatus after, string? format)
+    private static Table CreateTable(List<MirrorTopic> topics, MirrorStatus status, string? format)
     {
         var isTable = format is null or "table";
         var table = new Table("topic", "state", "last known lag", isTable ? "last contact" : "last contact ms", "aborted transactions");
         foreach (var topic in topics)
         {
-            var known = before.Topics.FirstOrDefault(each => each.Name == topic.Name);
+            var (lag, contactMs) = MirrorPromotion.GetLoss(topic);
             table.Add(
-                topic.Name, after.GetState(topic), known?.LastKnownLag,
-                isTable ? MirrorStatusCommands.FormatDuration(known?.SourceAgeMs) : known?.SourceAgeMs, topic.UnfinishedTransactions);
+                topic.Name, status.GetState(topic), lag, isTable ? MirrorStatusCommands.FormatDuration(contactMs) : contactMs,
+                topic.UnfinishedTransactions);
         }
 
         return table;
@@ -79,8 +79,7 @@ internal static class MirrorPromoteCommand
     {
         foreach (var line in status.GetLines().Where(line => line.State is MirrorStatusLine.Skipped or MirrorStatusLine.Remark))
         {
-            Console.Error.WriteLine(
-                Terminal.Escape($"Note: {(line.Topic is null ? "" : $"topic {line.Topic} is not mirrored: ")}{line.Note}"));
+            Console.Error.WriteLine(Terminal.Escape($"Note: {(line.Topic is null ? "" : $"topic {line.Topic}: ")}{line.Note}"));
         }
 
         if (promotion.IsForced)

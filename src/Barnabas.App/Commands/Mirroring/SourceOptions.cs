@@ -30,13 +30,14 @@ internal sealed class SourceOptions(string description)
     public async Task<SourceConnection> ConnectAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var (address, file) = (parsed.GetValue(From)!, parsed.GetValue(Config));
-        if (file is "" || !BrokerAddress.TryParseList(address, out _, out _))
+        if (file is "" || !BrokerAddress.TryParseList(address, out var brokers, out _))
         {
             throw new ArgumentException(file is "" ? $"the value of {Config.Name} is empty; name a properties file"
                 : $"{From.Name}: '{address}' is not a list of brokers; expected HOST:PORT");
         }
 
-        var settings = new ClientSettings(address, file, [], ClientKinds.AdminOnly);
+        // The brokers accept neither a prefix such as SSL:// nor a missing port.
+        var settings = new ClientSettings(string.Join(',', brokers), file, [], ClientKinds.AdminOnly);
         var options = settings.Configure(new AdminOptions { CallTimeoutMs = CallTimeoutMs, MaxHandshakeDisconnects = MaxDisconnects });
         var admin = new Admin(options);
         try
@@ -50,7 +51,8 @@ internal sealed class SourceOptions(string description)
             await admin.DisposeAsync().ConfigureAwait(false);
             if (error is BarnabasException)
             {
-                throw new IOException($"cannot read the source {address}: {error.Message.TrimEnd('.')}. Check {Config.Name}", error);
+                throw new IOException(
+                    $"cannot read the source {address}: {error.Message.TrimEnd('.')}. Check {From.Name} and {Config.Name}", error);
             }
 
             throw;

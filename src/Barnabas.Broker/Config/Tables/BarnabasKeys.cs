@@ -99,6 +99,10 @@ internal static class BarnabasKeys
             For each partition, the offset below which a promoted or truncating topic has the same records as its source.
         barnabas.mirror.promoted.ends | string | null | -
             For each partition of a promoted topic, the first offset that local producers write.
+        barnabas.mirror.last.lag | long | -1 | - | [-1,...]
+            The last known lag of a mirror topic when its promotion began, or -1 if the lag was unknown.
+        barnabas.mirror.last.contact.ms | long | -1 | - | [-1,...]
+            The time from the source's last response to the start of a topic's promotion, or -1 if that time was unknown.
         barnabas.mirror.failbacks | int | 0 | - | [0,...]
             The number of failbacks of a mirror topic in both directions, which shows the cluster that was promoted last.
         barnabas.mirror.caught.up.ms | long | 0 | - | [0,...]

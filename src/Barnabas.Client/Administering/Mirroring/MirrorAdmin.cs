@@ -45,7 +45,8 @@ internal sealed class MirrorAdmin(Admin admin)
         string[] keys =
         [
             MirrorTopicSettings.NameKey, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, MirrorTopicSettings.ReasonKey,
-            MirrorTopicSettings.ForcedKey, MirrorTopicSettings.FailbacksKey,
+            MirrorTopicSettings.ForcedKey, MirrorTopicSettings.FailbacksKey, MirrorTopicSettings.LastLagKey,
+            MirrorTopicSettings.LastContactKey,
             .. new[] { MirrorTopicSettings.EndsKey, MirrorTopicSettings.PromotedEndsKey }
                 .SelectMany(key => MirrorTopicSettings.FormatOffsets(key, offsets), (_, pair) => pair.Key),
         ];

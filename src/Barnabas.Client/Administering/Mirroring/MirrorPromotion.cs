@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Protocol.Mirroring;
 
@@ -25,6 +26,13 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     /// <summary>For how long the source must have received no record, unless the promotion is forced.</summary>
     public required TimeSpan IdleTime { get; init; }
 
+    /// <summary>
+    /// Returns a topic's last known lag, and the milliseconds since its last contact with the source. Null means unknown. The figures no
+    /// longer change once the promotion has begun.
+    /// </summary>
+    public static (long? Lag, long? ContactMs) GetLoss(MirrorTopic topic) => IsWaiting(topic) ? (topic.LastKnownLag, topic.SourceAgeMs)
+        : (topic.Settings.LastLag is >= 0 and var lag ? lag : null, topic.Settings.LastContactMs is >= 0 and var ms ? ms : null);
+
     /// <summary>Returns the selected topics, including those that are already promoted.</summary>
     public List<MirrorTopic> Select(MirrorStatus status) => [.. status.Topics.Where(topic => selects(topic.Name))];
 
@@ -37,9 +45,15 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     {
         const string Force = "add --force to promote what this cluster has";
         var topics = Select(status);
-        if (!IsForced && status.Definition.IsPaused && topics.Exists(IsWaiting))
+        if (!IsForced && status.Definition.IsPaused && topics.Exists(topic => topic.State == MirrorState.Mirroring))
         {
             yield return $"the mirror is paused, so it may lack records; run 'barnabas mirror resume {name}', or {Force}";
+        }
+
+        if (!IsForced && topics.Exists(IsWaiting)
+            && status.GetLines().Find(line => line.State == MirrorStatusLine.Skipped && selects(line.Topic!)) is { } skipped)
+        {
+            yield return $"this cluster lacks the source's topic {skipped.Topic} ({skipped.Note}); omit it with --topics, or {Force}";
         }
 
         foreach (var topic in topics)
@@ -69,10 +83,6 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
             onWait, cancellationToken).ConfigureAwait(false);
 
         var topics = Select(before);
-        KeyValuePair<string, string>[] keys = IsForced ? [new(MirrorTopicSettings.ForcedKey, "true")] : [];
-
-        // The log of an unfinished failback differs from the source's, so the brokers must not copy the source's group offsets.
-        var unfinished = topics.Where(topic => topic.State == MirrorState.Paused).Select(topic => topic.Name).ToHashSet();
         await BeginAsync(topics.Where(IsWaiting)).ConfigureAwait(false);
         foreach (var topic in topics.Where(topic => IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))
         {
@@ -96,13 +106,31 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         await mirrors.WaitUntilWritableAsync(name, ids, cancellationToken).ConfigureAwait(false);
         return (before, after);
 
-        Task BeginAsync(IEnumerable<MirrorTopic> begun) => mirrors.SetStateAsync(
-            begun.Select(topic => topic.Name), MirrorState.Promoting,
-            topic => unfinished.Contains(topic) ? [.. keys, new(MirrorTopicSettings.ReasonKey, "its failback was not complete")] : keys,
-            cancellationToken);
+        Task BeginAsync(IEnumerable<MirrorTopic> begun)
+        {
+            var byName = begun.ToDictionary(topic => topic.Name);
+            return mirrors.SetStateAsync(byName.Keys, MirrorState.Promoting, topic => GetKeys(byName[topic]), cancellationToken);
+        }
     }
 
     private static bool IsWaiting(MirrorTopic topic) => topic.State is not (MirrorState.Promoting or MirrorState.Promoted);
+
+    private IEnumerable<KeyValuePair<string, string>> GetKeys(MirrorTopic topic)
+    {
+        var (lag, contactMs) = GetLoss(topic);
+        yield return new(MirrorTopicSettings.LastLagKey, (lag ?? -1).ToString(CultureInfo.InvariantCulture));
+        yield return new(MirrorTopicSettings.LastContactKey, (contactMs ?? -1).ToString(CultureInfo.InvariantCulture));
+        if (IsForced)
+        {
+            yield return new(MirrorTopicSettings.ForcedKey, "true");
+        }
+
+        // Such a log differs from the source's. With a reason, the brokers do not copy the source's group offsets.
+        if (topic.State == MirrorState.Paused)
+        {
+            yield return new(MirrorTopicSettings.ReasonKey, "its failback was not complete");
+        }
+    }
 
     // The texts contain no changing figure, so that a log shows each reason once.
     private string? FindObstacle(MirrorStatus status, long elapsedMs)

@@ -18,6 +18,11 @@ internal sealed record MirrorSource(
     public static async Task<MirrorSource> ReadAsync(Admin source, CancellationToken cancellationToken)
     {
         var apis = await source.Cluster.ListApisAsync(null, cancellationToken).ConfigureAwait(false);
+        if (!apis.Any(api => api.Key == (short)ApiKey.Metadata))
+        {
+            throw new BarnabasException(ErrorCode.UnsupportedEndpointType, "this is a controller's port, not a broker's");
+        }
+
         var request = new MetadataRequest { Topics = null, AllowAutoTopicCreation = false, IncludeTopicAuthorizedOperations = true };
         var metadata = await source.Calls.SendAsync<MetadataResponse>(
             RequestTarget.Any, request, response => response.ErrorCode, source.Calls.Begin(cancellationToken)).ConfigureAwait(false);

@@ -66,7 +66,8 @@ internal sealed record MirrorStatus(
         [
             .. Topics.Select(topic => new MirrorStatusLine(
                 Name, topic.Name, GetState(topic), GetState(topic) == Format(MirrorState.Mirroring) ? topic.LastKnownLag : null,
-                topic.BehindMs, Join([topic.Problem, .. notes[topic.Name]]))),
+                topic.BehindMs,
+                Join([topic.Problem, topic.State == MirrorState.Paused ? "the failback is not complete" : null, .. notes[topic.Name]]))),
             .. others.Select(each => new MirrorStatusLine(Name, each.Key, MirrorStatusLine.Skipped, null, null, Join(each))),
             .. Error is null ? [] : (MirrorStatusLine[])[new(Name, null, MirrorStatusLine.Retrying, null, null, Error)],
             .. remarks.Select(text => new MirrorStatusLine(Name, null, MirrorStatusLine.Remark, null, null, text)),

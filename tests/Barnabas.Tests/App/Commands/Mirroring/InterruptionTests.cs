@@ -80,6 +80,7 @@ public sealed class InterruptionTests : MirroredClusters
         await Task.WhenAll(East.CommitAsync("billing", "orders", 2), West.CommitAsync("billing", "orders", 4));
         await InterruptAsync(East, $"mirror failback dr --from {West.Address} --save {At("east.jsonl")} --execute", ApiKey.ListGroups, 1);
         await East.AssertAsync("mirror resume dr", "the failback of topic orders is not complete", code: 1);
+        await East.AssertAsync("mirror delete dr --execute", "the failback of topic orders is not complete", code: 1);
 
         await East.AssertAsync("mirror promote dr --force --execute");
         Assert.Equal(2, await East.GetOffsetAsync("billing", "orders"));

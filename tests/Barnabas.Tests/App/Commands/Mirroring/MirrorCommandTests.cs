@@ -70,6 +70,7 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync("topic create payments");
         await CreateTopicAsync("payments");
         await West.ExpectAsync("mirror status dr -o jsonl", "\"topic\":\"payments\",\"state\":\"skipped\"");
+        await West.AssertAsync("mirror promote dr --execute", "this cluster lacks the source's topic payments", code: 1);
         await West.AssertAsync($"mirror create dr --from {East.Address} --topics orders --throttle 1MB --replace", "changed mirror dr");
         Assert.Equal("1000000", (await new MirrorAdmin(West.Admin).FindAsync("dr", default)).Find("max.bytes.per.second"));
         var replace = $"mirror create dr --from {East.Address} --topics orders --replace";
@@ -78,7 +79,7 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync($"{replace} --own-retention false", "changed mirror dr");
 
         await West.AssertAsync("mirror delete dr --execute", "mirror dr still has orders", code: 1);
-        await West.AssertAsync("mirror promote dr", "Nothing was changed");
+        await West.ExpectAsync("mirror promote dr", "Nothing was changed");
         await West.AssertAsync("mirror promote dr --topics x", "has no topic that matches 'x'", code: 1);
         await West.AssertAsync("mirror promote dr --idle-seconds 0 --execute", "promoted 1 topic");
         await West.AssertAsync("mirror resync dr orders --execute", "may have records that the source lacks", code: 1);

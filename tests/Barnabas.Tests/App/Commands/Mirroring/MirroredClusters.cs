@@ -170,7 +170,7 @@ public abstract class MirroredClusters : IAsyncLifetime
     /// <summary>Creates a mirror that synchronizes often, and waits until it has no lag.</summary>
     protected async Task MirrorAsync(string topics = "orders", string name = "dr")
     {
-        await West.AssertAsync($"mirror create {name} --from {East.Address} --topics {topics}", $"created mirror {name}");
+        await West.AssertAsync($"mirror create {name} --from PLAINTEXT://{East.Address} --topics {topics}", $"created mirror {name}");
         await West.Admin.Configs.SetAsync(
             ConfigResource.AllBrokers, new Dictionary<string, string?> { [$"barnabas.mirror.{name}.sync.interval.ms"] = "50" });
         await OperatedCluster.UntilAsync(async () => (await West.QueryAsync($"mirror status {name}"))

@@ -47,6 +47,7 @@ public sealed class PromotionTests : MirroredClusters
         Assert.Equal(
             ["promoted 1", "promoted 0"], rows.Select(row => $"{row.GetProperty("state")} {row.GetProperty("abortedTransactions")}"));
         Assert.Equal(32 - (await West.ReadAsync("slow")).Split(' ').Length, rows[1].GetProperty("lastKnownLag").GetInt32());
+        Assert.Equal(string.Concat(rows), string.Concat(await West.QueryAsync("mirror promote dr --force --execute")));
         await West.WriteAsync("orders", "d");
         Assert.Equal("a b d", await West.ReadAsync("orders"));
         Assert.Empty(await West.DiagnoseAsync());

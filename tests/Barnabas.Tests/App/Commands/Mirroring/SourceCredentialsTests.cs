@@ -53,7 +53,7 @@ public sealed class SourceCredentialsTests : IDisposable
         string Create(string name, string file) =>
             $"mirror create {name} --from 127.0.0.1:{port} --topics {name} --from-config {Save($"{name}.properties", file)}";
 
-        var shown = await target.AssertAsync(Create("wrong", librdkafka + "s"), "Check --from-config", code: 1)
+        var shown = await target.AssertAsync(Create("wrong", librdkafka + "s"), "Check --from and --from-config", code: 1)
             + await target.ExpectAsync(Create("librdkafka", $"\uFEFF{librdkafka.ReplaceLineEndings("\r\n")}"), "created mirror")
             + await target.AssertAsync(
                 Create("java", $"{java}ssl.keystore.password=store-secret\nsasl.jaas.config={jaas}"), "created mirror")
