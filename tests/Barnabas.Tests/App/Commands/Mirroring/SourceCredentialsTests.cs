@@ -39,7 +39,9 @@ public sealed class SourceCredentialsTests : IDisposable
         await using var admin = new Admin(new AdminOptions { BootstrapServers = source.BootstrapServers });
         await admin.Users.SetPasswordAsync("mirror", Password);
         await admin.Topics.CreateAsync([new NewTopic("librdkafka"), new NewTopic("java"), new NewTopic("provided")]);
-        await using var target = await Site.StartAsync(new("config.providers", "file"), new("config.providers.file.class", Provider));
+        await using var target = await Site.StartAsync(
+            new("config.providers", "file"), new("config.providers.file.class", Provider),
+            new("config.providers.file.param.allowed.paths", _folder));
         var store = Path.Join(_folder, "client.p12");
         File.WriteAllBytes(store, client.Export(X509ContentType.Pkcs12, "store-secret"));
         var common = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n";
