@@ -6,6 +6,7 @@ using Barnabas.App.Commands.Bench;
 using Barnabas.App.Commands.Capture;
 using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Commands.Completion;
+using Barnabas.App.Commands.Connectors;
 using Barnabas.App.Commands.Doctor;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Commands.Migration;
@@ -60,7 +61,8 @@ internal static class CommandLine
         var configuration = new InvocationConfiguration
         {
             EnableDefaultExceptionHandler = false, Output = output,
-            ProcessTerminationTimeout = args is ["capture", "run", ..] ? CaptureRunCommand.ShutdownTimeout : CommandRunner.ShutdownTimeout,
+            ProcessTerminationTimeout =
+                args is ["capture" or "mirror", "run", ..] ? ConnectorProcess.ShutdownTimeout : CommandRunner.ShutdownTimeout,
         };
         return parsed.InvokeAsync(configuration, cancellationToken);
     }

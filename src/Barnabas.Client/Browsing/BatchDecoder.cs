@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
 
@@ -22,11 +23,15 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
     public long Bytes { get; private set; }
 
     /// <summary>Visits the records within a range, and returns the first offset of the range that was not covered.</summary>
-    public long Read(FetchedBatches fetched, OffsetRange range, RecordVisitor visit)
+    public long Read(FetchedBatches fetched, OffsetRange range, RecordVisitor visit) =>
+        Read(fetched.Bytes, fetched.Result.Aborted, range, visit);
+
+    /// <inheritdoc cref="Read(FetchedBatches, OffsetRange, RecordVisitor)"/>
+    public long Read(ReadOnlySpan<byte> batches, AbortedTransaction[] aborted, OffsetRange range, RecordVisitor visit)
     {
-        _aborted.Begin(fetched.Result.Aborted);
+        _aborted.Begin(aborted);
         var position = range.Start;
-        for (var rest = fetched.Bytes; position < range.End && RecordBatchHeader.TryRead(rest, out var header);)
+        for (var rest = batches; position < range.End && RecordBatchHeader.TryRead(rest, out var header);)
         {
             var batch = rest[..(int)header.SizeBytes];
             rest = rest[batch.Length..];

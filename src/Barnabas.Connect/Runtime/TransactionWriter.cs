@@ -42,8 +42,8 @@ internal sealed class TransactionWriter : IAsyncDisposable
             ? (settings.MaxRecordBytes, $"{_keyPrefix}max.request.size")
             : (settings.MemoryBytes, $"{_keyPrefix}buffer.memory");
 
-    /// <summary>The topic whose records were the first to fail in the open transaction, or null. Read it after a call has failed.</summary>
-    public string? FailedTopic => _producer.Sender.Transactions!.FailedTopic;
+    /// <summary>The batch that made the open transaction fail, or null. Read it after a call has failed.</summary>
+    public (string Topic, string Message)? RecordFailure => _producer.Sender.Transactions!.RecordFailure;
 
     /// <summary>Fences every earlier writer, and waits until the coordinator has completed that writer's last transaction.</summary>
     /// <param name="clients">Creates the producer.</param>

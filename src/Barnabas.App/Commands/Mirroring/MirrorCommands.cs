@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Completion;
 using Barnabas.Client.Administering.Mirroring;
+using Barnabas.App.Commands.Mirroring.Copying;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -12,6 +13,7 @@ internal static class MirrorCommands
         MirrorCreateCommand.CreateCommand(), MirrorStatusCommands.CreateListCommand(), MirrorStatusCommands.CreateStatusCommand(),
         MirrorControlCommands.CreatePauseCommand(), MirrorControlCommands.CreateResumeCommand(), MirrorPromoteCommand.CreateCommand(),
         MirrorFailbackCommand.CreateCommand(), MirrorControlCommands.CreateResyncCommand(), MirrorControlCommands.CreateDeleteCommand(),
+        MirrorRunCommand.CreateCommand(), MirrorSkipCommand.CreateCommand(),
     };
 
     /// <summary>Creates the argument that names an existing exact-mode mirror.</summary>

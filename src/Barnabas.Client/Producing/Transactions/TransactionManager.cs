@@ -51,8 +51,8 @@ internal sealed class TransactionManager
     /// <summary>The error of the last transaction's abort if this producer's epoch was stale, or null. Read it after the abort.</summary>
     public CallFailure? Fencing { get; private set; }
 
-    /// <summary>The topic of the batch that made the transaction fail, or null. Read it after the failure.</summary>
-    public string? FailedTopic { get; private set; }
+    /// <summary>The topic and the error of the batch that made the transaction fail, or null. Read it after the failure.</summary>
+    public (string Topic, string Message)? RecordFailure { get; private set; }
 
     /// <summary>Throws unless records and offsets may be sent. Safe on any thread.</summary>
     /// <exception cref="InvalidOperationException">No transaction is open.</exception>
@@ -78,7 +78,7 @@ internal sealed class TransactionManager
     {
         if (_state is ProducerTransactionState.Open or ProducerTransactionState.Committing)
         {
-            FailedTopic = _failure is null ? topic : FailedTopic;
+            RecordFailure = _failure is null && topic is not null ? (topic, failure.Message) : RecordFailure;
             _failure ??= failure;
             _state = _state == ProducerTransactionState.Open ? ProducerTransactionState.Failed : _state;
         }
@@ -272,7 +272,7 @@ internal sealed class TransactionManager
     private void Open(TransactionInput? input)
     {
         IsImplicit = _sender.Core.Coordinators.GetApiVersions(Coordinator) is { } versions ? versions.TransactionVersion >= 2 : IsImplicit;
-        (_failure, FailedTopic, Fencing, HasBegun, _mayBeCommitted) = (null, null, null, false, false);
+        (_failure, RecordFailure, Fencing, HasBegun, _mayBeCommitted) = (null, null, null, false, false);
         _added.Clear();
         _current = new Transaction(this, input);
         _state = ProducerTransactionState.Open;

@@ -1,44 +1,15 @@
-using Barnabas.Broker.Http;
 using Barnabas.Broker.Metrics.Prometheus;
-using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline;
 
 namespace Barnabas.App.Commands.Capture;
 
-/// <summary>Serves <c>/health</c> and <c>/metrics</c> for one instance of a capture. Stateless.</summary>
-internal static class CaptureEndpoints
+/// <summary>Writes the metrics of one instance of a capture. Stateless.</summary>
+internal static class CaptureMetrics
 {
     private const string Prefix = "barnabas_capture_";
 
-    /// <summary>Listens on <c>http.listen</c>. Returns null if that key is not set.</summary>
-    /// <exception cref="IOException">The address cannot be bound.</exception>
-    public static HttpServer? Open(CaptureSettings settings, Func<CaptureStatus> getStatus, Action<string> warn)
+    public static void Write(PrometheusText text, string name, CaptureStatus status)
     {
-        try
-        {
-            return settings.HttpListen is not { } endPoint ? null : new HttpServer(
-                endPoint, path => Task.FromResult(Route(path, settings.Name, getStatus())),
-                (message, failure) => warn($"{message}: {failure.Message}"));
-        }
-        catch (IOException failure)
-        {
-            throw new IOException($"{failure.Message}; choose another address with http.listen", failure);
-        }
-    }
-
-    // The port has no authentication, so the responses omit error messages, which can quote a row's key.
-    private static HttpReply? Route(string path, string name, CaptureStatus status) => path switch
-    {
-        "/health" => HttpReply.FromText(
-            status.Phase is CapturePhase.Streaming or CapturePhase.Snapshot or CapturePhase.Standby ? 200 : 503,
-            CaptureStatusPrinter.GetName(status.Phase)),
-        "/metrics" => new HttpReply(200, PrometheusText.ContentType, new[] { WriteMetrics(name, status) }.ToAsyncEnumerable()),
-        _ => null,
-    };
-
-    private static ReadOnlyMemory<byte> WriteMetrics(string name, CaptureStatus status)
-    {
-        using var text = new PrometheusText();
         text.Begin(Prefix + "state", MetricKind.Gauge, "1 for the current state of this instance, and 0 for the others.");
         foreach (var phase in Enum.GetValues<CapturePhase>())
         {
@@ -64,8 +35,6 @@ internal static class CaptureEndpoints
                 Add("retained_wal_bytes", retained, "Bytes of WAL that the replication slot retains.");
             }
         }
-
-        return text.Written.ToArray();
 
         void Add(string metric, double value, string help)
         {

@@ -1,0 +1,43 @@
+using System.CommandLine;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+
+namespace Barnabas.App.Commands.Mirroring.Copying;
+
+/// <summary><c>barnabas mirror skip</c>: continues a topic of a mirror in copy mode after records were lost. Stateless.</summary>
+internal static class MirrorSkipCommand
+{
+    public static Command CreateCommand()
+    {
+        var name = new Argument<string>("name") { Description = "The name of the mirror" }.Complete(CopyStatus.ListAsync);
+        var topic = new Argument<string>("topic") { Description = "The name of the topic at the source" };
+        var execute = AdminCommand.CreateExecuteOption();
+        const string Description = "Accept that records are missing, and continue a failed topic (copy mode)";
+        return AdminCommand.Create("skip", Description, [name, topic, execute], async (admin, parsed, cancellationToken) =>
+        {
+            var (mirror, source) = (parsed.GetValue(name)!, parsed.GetValue(topic)!);
+            var report = await CopyStatus.FindAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)
+                ?? throw new ArgumentException($"there is no mirror '{mirror}' in copy mode; select its target cluster with --brokers");
+            var failure = report.Failures.GetValueOrDefault(source) ?? throw new ArgumentException(
+                $"no loss has stopped a topic '{source}'; 'barnabas mirror status {mirror}' shows the topics by their names at the source");
+            if (!failure.CanSkip)
+            {
+                throw new ArgumentException($"the topic {source} cannot continue: {failure.Reason}");
+            }
+
+            var plan = new Table("topic", "accepted loss");
+            plan.Add(source, failure.Reason.Split(';')[0]);
+            AdminCommand.Print(plan, null);
+            if (!parsed.GetValue(execute))
+            {
+                Console.Error.WriteLine("Nothing was changed. Add --execute to continue every partition at its next available record.");
+                return;
+            }
+
+            await CopyStatus.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
+            Console.Error.WriteLine($"The topic continues {(report.Instances > 0 ? "within a few seconds" : "when the mirror starts")}.");
+        }, ClientKinds.Producer);
+    }
+}

@@ -1,0 +1,107 @@
+using System.Text.Json;
+using Barnabas.Client;
+using Barnabas.Connect.Mirror.Config;
+using Barnabas.Connect.Mirror.Copying;
+using Barnabas.Connect.Mirror.Groups;
+using Barnabas.Connect.Mirror.State;
+using Barnabas.Connect.Mirror.Topics;
+using Barnabas.Connect.Runtime;
+
+namespace Barnabas.Connect.Mirror;
+
+/// <summary>One instance of a mirror. It stands by until it is elected, then copies each record exactly once. Thread-safe.</summary>
+internal sealed class MirrorPipeline : IConnector
+{
+    private readonly Lock _lock = new();
+    private readonly InstanceRunner _runner;
+    private volatile MirrorStatus _status;
+
+    public MirrorPipeline(MirrorSettings settings, ConnectLog log, MirrorLimits? limits = null)
+    {
+        (Settings, Log, Limits) = (settings, log, limits ?? new MirrorLimits());
+        Source = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Source, log);
+        Target = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Target, log);
+        _status = new MirrorStatus { Instance = InstanceRunner.InstanceName, Source = settings.Source["bootstrap.servers"] };
+        _runner = new InstanceRunner(Target, this, Limits, log);
+    }
+
+    public MirrorSettings Settings { get; }
+
+    public MirrorLimits Limits { get; }
+
+    public ConnectLog Log { get; }
+
+    public KafkaClients Source { get; }
+
+    public KafkaClients Target { get; }
+
+    public MirrorStatus Status => _status is var status && status.Phase == MirrorPhase.Mirroring && _runner.IsStalled
+        ? status with { Phase = MirrorPhase.Retrying, LastError = "The target does not respond", LastErrorMs = WallClock.NowMs }
+        : status;
+
+    /// <inheritdoc cref="InstanceRunner.RunAsync"/>
+    public Task RunAsync(CancellationToken cancellationToken) => _runner.RunAsync(cancellationToken);
+
+    /// <summary>Changes the status, and returns the result.</summary>
+    public MirrorStatus Update(Func<MirrorStatus, MirrorStatus> change)
+    {
+        lock (_lock)
+        {
+            return _status = change(_status);
+        }
+    }
+
+    public void Report(InstancePhase phase, string? error = null) => Update(status => status with
+    {
+        Phase = phase switch
+        {
+            InstancePhase.Starting => MirrorPhase.Starting,
+            InstancePhase.Standby => MirrorPhase.Standby,
+            InstancePhase.Retrying => MirrorPhase.Retrying,
+            InstancePhase.Stopped => MirrorPhase.Stopped,
+            _ => MirrorPhase.Failed,
+        },
+        Topics = phase == InstancePhase.Standby ? [] : status.Topics,
+        LastError = error ?? status.LastError, LastErrorMs = error is null ? status.LastErrorMs : WallClock.NowMs,
+        Retries = status.Retries + (phase == InstancePhase.Retrying ? 1 : 0),
+    });
+
+    byte[] IConnector.SerializeStatus() => JsonSerializer.SerializeToUtf8Bytes(_status, MirrorRecords.Default.MirrorStatus);
+
+    /// <summary>Runs sessions. Each starts from the state topic, so an abort, a restart and a takeover run the same code.</summary>
+    async Task IConnector.RunActiveAsync(Admin admin, TransactionWriter writer, StateReader state, CancellationToken cancellationToken)
+    {
+        await using var source = new Admin(Source.Configure(new AdminOptions { CallTimeoutMs = Limits.SourceTimeoutMs }));
+        Dictionary<string, Rejection> rejections = [];
+        while (true)
+        {
+            var stored = new MirrorState(await state.ReadAllAsync(admin, cancellationToken));
+            if (stored.ReadStatus() is { } previous)
+            {
+                Update(status => status with
+                {
+                    Topics = previous.Topics, MeasuredMs = previous.MeasuredMs, GroupsSyncedMs = previous.GroupsSyncedMs,
+                });
+            }
+
+            try
+            {
+                await using var session = new MirrorSession(this, writer, stored, rejections);
+                await session.RunAsync(
+                    [
+                        new TopicDiscovery(this, session, source, admin, state, stored.ReadIdentity()).RunAsync,
+                        new GroupSync(this, session, source, admin, stored.ReadGroups()).RunAsync,
+                    ],
+                    cancellationToken);
+            }
+            catch (TargetTopicException failure)
+            {
+                await writer.AbortAsync();
+                if (failure.Rejection is { } rejection)
+                {
+                    rejections[failure.Topic] = rejection;
+                }
+            }
+        }
+    }
+}

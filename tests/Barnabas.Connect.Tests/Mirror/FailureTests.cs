@@ -1,0 +1,283 @@
+using Barnabas.Base;
+using Barnabas.Broker.Faults;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Connect.Mirror;
+using Barnabas.Messages;
+using Barnabas.Shared;
+using static Barnabas.Connect.Tests.Mirror.TestCluster;
+
+namespace Barnabas.Connect.Tests.Mirror;
+
+/// <summary>Checks that a topic stops with its reason, keeps its copy, and continues only on request.</summary>
+public sealed class FailureTests
+{
+    // https://github.com/apache/kafka/pull/20513
+    [Fact]
+    public async Task Deleted_records_stop_only_their_topic_until_the_loss_is_accepted()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["0", "1"]);
+        await rig.CopyAsync(2);
+        await rig.East.WriteAsync("orders", Numbers(2, 4));
+        await rig.East.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("orders", 0)] = 5 });
+        await rig.East.WriteAsync("other", ["a"]);
+        var mirror = rig.Run();
+        await mirror.UntilFailed("orders", "deleted offsets 2 to 4 of partition 0");
+        await mirror.UntilCopied(1);
+        Assert.Equal(("0 1", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
+
+        await rig.Control.RequestSkipAsync("orders", default);
+        await mirror.UntilCopied(2);
+        Assert.Equal("0 1 5", await rig.West.ReadTextAsync("orders"));
+    }
+
+    [Fact]
+    public async Task Records_that_are_deleted_under_a_running_mirror_stop_the_topic()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["0"]);
+        var mirror = rig.Run();
+        await mirror.UntilCopied(1);
+        rig.East.Broker.Faults.Add(ApiKey.Fetch, new RequestFault { DropsConnection = true }, 1_000_000);
+        await Polling.Until(() => rig.East.Broker.Faults.Pending < 1_000_000, () => Task.Delay(3));
+        await rig.East.WriteAsync("orders", ["1", "2"]);
+        await rig.East.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("orders", 0)] = 2 });
+        rig.East.Broker.Faults.Clear();
+        await mirror.UntilFailed("orders", "deleted offsets 1 to 1 of partition 0");
+    }
+
+    [Fact]
+    public async Task Deleted_records_of_a_new_partition_stop_the_topic_but_those_of_a_new_topic_do_not()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["0", "1"]);
+        await rig.East.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("orders", 0)] = 1 });
+        await rig.CopyAsync(1);
+        await rig.East.Admin.Topics.SetPartitionCountAsync("orders", 2);
+        await rig.East.WriteAsync("orders", ["a", "b"], 1);
+        await rig.East.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("orders", 1)] = 1 });
+        await rig.Run().UntilFailed("orders", "deleted offsets 0 to 0 of partition 1");
+    }
+
+    // https://github.com/apache/kafka/pull/22248
+    [Fact]
+    public async Task Recreated_source_topic_stops_until_the_target_topic_is_deleted()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["old"]);
+        var mirror = rig.Run();
+        await mirror.UntilCopied(1);
+        await rig.East.Admin.Topics.DeleteAsync("orders");
+        await mirror.UntilFailed("orders", "the source topic was deleted, or");
+        await rig.East.CreateAsync("orders");
+        await rig.East.WriteAsync("orders", ["new0", "new1"]);
+        await mirror.UntilFailed("orders", "deleted and created again");
+        Assert.Equal("old", await rig.West.ReadTextAsync("orders"));
+
+        await rig.West.Admin.Topics.DeleteAsync("orders");
+        await mirror.UntilCopied(3);
+        Assert.Equal("new0 new1", await rig.West.ReadTextAsync("orders"));
+        await rig.East.Admin.Topics.DeleteAsync("orders");
+        await mirror.UntilFailed("orders", "the source topic was deleted, or");
+        await rig.West.Admin.Topics.DeleteAsync("orders");
+        await mirror.Until(status => status.Topics.Count == 0);
+    }
+
+    [Theory]
+    [Trait("Category", "Slow")]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task Source_that_was_restored_from_a_backup_stops_the_topic(int laterRecords)
+    {
+        using var folder = new Backup();
+        await using var rig = new MirrorRig(await StartAsync(folder.Live), await StartAsync());
+        await rig.East.WriteAsync("orders", ["0"]);
+        await RestartAsync(rig, folder.Save, folder.Live);
+        await rig.East.WriteAsync("orders", ["1", "2", "3"]);
+        await rig.CopyAsync(4);
+
+        // The second restart raises the leader epoch above that of the lost records.
+        await RestartAsync(rig, folder.Restore, folder.Live);
+        await rig.East.GetEndAsync("orders");
+        await RestartAsync(rig, () => { }, folder.Live);
+        await rig.East.WriteAsync("orders", Numbers(100, laterRecords));
+        var mirror = rig.Run();
+        await mirror.UntilFailed("orders", "partition 0 differs from the source at offset 1");
+        await rig.Control.RequestSkipAsync("orders", default);
+        await mirror.Until(_ => mirror.Warnings.Any(warning => warning.Contains("is ignored", StringComparison.Ordinal)));
+        Assert.Equal("0 1 2 3", await rig.West.ReadTextAsync("orders"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Source_that_ends_below_the_position_stays_failed_after_it_has_grown()
+    {
+        using var folder = new Backup();
+        await using var rig = new MirrorRig(await StartAsync(folder.Live), await StartAsync());
+        await rig.East.WriteAsync("orders", ["0"]);
+        await RestartAsync(rig, folder.Save, folder.Live);
+        await rig.East.WriteAsync("orders", ["1", "2", "3"]);
+        await rig.CopyAsync(4);
+
+        // The restored leader has the same epoch as the lost records, so only the end of its log shows the loss.
+        await RestartAsync(rig, folder.Restore, folder.Live);
+        var mirror = rig.Run();
+        await mirror.UntilFailed("orders", "partition 0");
+        await mirror.StopAsync();
+        await rig.East.WriteAsync("orders", Numbers(100, 10));
+        await rig.East.WriteAsync("other", ["a"]);
+        mirror = rig.Run();
+        await mirror.UntilMirroring("other");
+        await mirror.UntilFailed("orders", "partition 0");
+        Assert.Equal("0 1 2 3", await rig.West.ReadTextAsync("orders"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Compacted_topic_stops_if_tombstones_may_be_gone()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.CreateAsync("users", 1, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0", "segment.ms=1");
+        await rig.East.WriteAsync("users", ["a"]);
+        await rig.CopyAsync(1);
+        await rig.West.ConfigureAsync("users", "min.compaction.lag.ms", "3600000");
+        await rig.East.WriteAsync(new ProduceRecord<string?, string?>("users", "a", null));
+        var (filler, isCleaned) = (0, false);
+        await Polling.Until(() => isCleaned, async () =>
+        {
+            await rig.East.WriteAsync("users", [$"{filler++}"]);
+            isCleaned = (await rig.East.ReadAsync("users")).All(record => record.Key != "a");
+        });
+
+        var mirror = rig.Run();
+        await mirror.UntilFailed("users", "behind for longer than delete.retention.ms");
+        await rig.Control.RequestSkipAsync("users", default);
+        await mirror.UntilCopied(filler);
+    }
+
+    [Fact]
+    public async Task Record_that_the_target_rejects_stops_only_its_topic_until_the_target_accepts_it()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.West.CreateAsync("orders", 1, "max.message.bytes=1000");
+        await rig.East.WriteAsync("orders", ["1", new string('x', 1000), "3"]);
+        await rig.East.WriteAsync("other", ["a"]);
+        var mirror = rig.Run();
+        await mirror.UntilFailed("orders", "max.message.bytes");
+        await mirror.UntilMirroring("other");
+        await rig.West.ConfigureAsync("orders", "max.message.bytes", "10000");
+        await mirror.UntilCopied(4);
+        Assert.Equal(($"1 {new string('x', 1000)} 3", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
+    }
+
+    [Fact]
+    public async Task Target_topic_with_append_times_is_not_written()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.West.CreateAsync("orders", 1, "message.timestamp.type=LogAppendTime");
+        await rig.East.WriteAsync("orders", ["1"]);
+        var mirror = rig.Run();
+        await mirror.UntilFailed("orders", "would replace the timestamps");
+        await rig.West.ConfigureAsync("orders", "message.timestamp.type", "CreateTime");
+        await mirror.UntilCopied(1);
+    }
+
+    [Fact]
+    public async Task Renamed_mirror_does_not_copy_a_topic_again()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["1"]);
+        await rig.CopyAsync(1);
+        await rig.Run(MirrorRig.GetSettings(rig.East, rig.West) with { Name = "renamed" }).UntilFailed("orders", "already has copies");
+        Assert.Equal("1", await rig.West.ReadTextAsync("orders"));
+    }
+
+    [Fact]
+    public async Task Target_topic_that_is_deleted_under_load_is_copied_again_from_the_start()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.CreateAsync("orders", 1, "retention.ms=-1");
+        await rig.East.WriteAsync("orders", Numbers(0, 10));
+
+        // The mirror writes to the deleted topic long before it lists the topics again.
+        rig.Limits = rig.Limits with { DiscoveryIntervalMs = 500 };
+        var mirror = rig.Run();
+        await mirror.UntilCopied(10);
+        await rig.West.Admin.Topics.DeleteAsync("orders");
+        await rig.East.WriteAsync("orders", Numbers(10, 10));
+        await mirror.UntilCopied(30);
+        Assert.Equal(Numbers(0, 20), (await rig.West.ReadAsync("orders")).Select(record => record.Value));
+        Assert.Contains(await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")), each => each is { Name: "retention.ms", Value: "-1" });
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Target_partition_that_has_lost_records_stops_the_topic()
+    {
+        using var folder = new Backup();
+        await using var rig = new MirrorRig(await StartAsync(), await StartAsync(folder.Live));
+        await rig.East.WriteAsync("orders", Numbers(0, 10));
+        var mirror = rig.Run();
+        await mirror.UntilCopied(10);
+        await rig.East.WriteAsync("orders", ["10"]);
+        await mirror.UntilCopied(11);
+        await mirror.StopAsync();
+        await rig.West.DisposeAsync();
+        foreach (var file in Directory.GetFiles(folder.Live, "*", SearchOption.AllDirectories)
+            .Where(file => Path.GetFileName(Path.GetDirectoryName(file)) == "orders-0" && Path.GetFileName(file) != "partition.metadata"))
+        {
+            File.Delete(file);
+        }
+
+        rig.West = await StartAsync(folder.Live);
+        await rig.East.WriteAsync("orders", ["11"]);
+        await rig.Run().UntilFailed("orders", "partition 0 of the target topic has lost copied records");
+    }
+
+    [Fact]
+    public async Task Topic_that_may_not_be_read_resumes_when_the_permission_is_granted()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["1"]);
+        rig.East.Broker.Faults.Add(ApiKey.Fetch, new RequestFault { Error = ErrorCode.TopicAuthorizationFailed }, int.MaxValue);
+        var mirror = rig.Run();
+        await mirror.UntilFailed("orders", "cannot read the source");
+        rig.East.Broker.Faults.Clear();
+        await mirror.UntilCopied(1);
+        await mirror.Until(_ => mirror.Find("orders") is { Phase: MirrorPhase.Mirroring, Note: null });
+    }
+
+    private static async Task RestartAsync(MirrorRig rig, Action between, string folder)
+    {
+        await rig.East.DisposeAsync();
+        between();
+        rig.East = await StartAsync(folder);
+    }
+
+    /// <summary>A data directory and a copy of it.</summary>
+    private sealed class Backup : IDisposable
+    {
+        private readonly string _root = Directory.CreateTempSubdirectory("barnabas-mirror-").FullName;
+
+        public string Live => Path.Combine(_root, "live");
+
+        public void Save()
+        {
+            foreach (var file in Directory.GetFiles(Live, "*", SearchOption.AllDirectories))
+            {
+                var copy = Path.Combine(_root, "saved", Path.GetRelativePath(Live, file));
+                Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+                File.Copy(file, copy);
+            }
+        }
+
+        public void Restore()
+        {
+            Directory.Delete(Live, recursive: true);
+            Directory.Move(Path.Combine(_root, "saved"), Live);
+        }
+
+        public void Dispose() => Directory.Delete(_root, recursive: true);
+    }
+}
