@@ -61,7 +61,8 @@ internal sealed class ConsoleCommands : IConsoleCommands
             ("quota list", _) => await QuotaCommands.ListAsync(admin, default, token),
             ("schedule list", _) => await ScheduleCommands.ListTopicsAsync(admin, token),
             ("capture status", _) => CaptureStatusPrinter.CreateDetails(await DescribeCapturesAsync(admin, configure, token)),
-            ("mirror status", _) => MirrorStatusCommands.CreateDetails(await MirrorStatusCommands.DescribeAllAsync(admin, token)),
+            ("mirror status", _) => MirrorStatusCommands.CreateDetails(
+                (await MirrorStatusCommands.DescribeAllAsync(admin, token)).SelectMany(mirror => mirror.GetLines())),
             _ => throw new InvalidOperationException($"'{command.Name}' has no JSON output for the console"),
         };
 

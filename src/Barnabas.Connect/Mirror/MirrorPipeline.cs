@@ -21,7 +21,10 @@ internal sealed class MirrorPipeline : IConnector
         (Settings, Log, Limits) = (settings, log, limits ?? new MirrorLimits());
         Source = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Source, log);
         Target = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Target, log);
-        _status = new MirrorStatus { Instance = InstanceRunner.InstanceName, Source = settings.Source["bootstrap.servers"] };
+        _status = new MirrorStatus
+        {
+            Instance = InstanceRunner.InstanceName, Source = settings.Source["bootstrap.servers"], Patterns = settings.Topics.Included,
+        };
         _runner = new InstanceRunner(Target, this, Limits, log);
     }
 

@@ -49,6 +49,9 @@ internal sealed record MirrorStatus
     /// <summary>The bootstrap servers of the source.</summary>
     public string Source { get; init; } = "";
 
+    /// <summary>The value of the key <c>topics</c>.</summary>
+    public string Patterns { get; init; } = "";
+
     public IReadOnlyList<TopicStatus> Topics { get; init; } = [];
 
     /// <summary>When <see cref="Topics"/> was last known to be accurate, in Unix milliseconds.</summary>

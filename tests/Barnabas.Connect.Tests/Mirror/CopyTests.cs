@@ -19,7 +19,7 @@ public sealed class CopyTests
         await using var rig = await MirrorRig.StartAsync();
         await rig.East.CreateAsync("orders", 3, "retention.ms=-1", "max.message.bytes=5000");
         var time = DateTimeOffset.FromUnixTimeMilliseconds(1_000_000_000_123);
-        await rig.East.WriteAsync(
+        await rig.East.SendAsync(
             new("orders", "k", "v") { Partition = 2, Timestamp = time, Headers = [new("h", [1, 2]), new("h", null), new("", [])] },
             new("orders", null, "") { Partition = 2 }, new("orders", "", null) { Partition = 0 });
         await rig.East.WriteAsync("orders", [new string('x', 2455)], 1);
@@ -42,7 +42,7 @@ public sealed class CopyTests
     {
         await using var rig = await MirrorRig.StartAsync(new KeyValuePair<string, string>("log.message.timestamp.type", "LogAppendTime"));
         await rig.East.CreateAsync("orders");
-        await rig.East.WriteAsync(new ProduceRecord<string?, string?>("orders", "k", "v") { Timestamp = DateTimeOffset.UnixEpoch });
+        await rig.East.SendAsync(new ProduceRecord<string?, string?>("orders", "k", "v") { Timestamp = DateTimeOffset.UnixEpoch });
         await rig.CopyAsync(1);
         Assert.Equal((await rig.East.ReadAsync("orders"))[0].TimestampMs, (await rig.West.ReadAsync("orders"))[0].TimestampMs);
     }

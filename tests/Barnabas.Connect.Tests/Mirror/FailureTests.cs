@@ -142,7 +142,7 @@ public sealed class FailureTests
         await rig.East.WriteAsync("users", ["a"]);
         await rig.CopyAsync(1);
         await rig.West.ConfigureAsync("users", "min.compaction.lag.ms", "3600000");
-        await rig.East.WriteAsync(new ProduceRecord<string?, string?>("users", "a", null));
+        await rig.East.SendAsync(new ProduceRecord<string?, string?>("users", "a", null));
         var (filler, isCleaned) = (0, false);
         await Polling.Until(() => isCleaned, async () =>
         {

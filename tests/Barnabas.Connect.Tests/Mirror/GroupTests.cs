@@ -152,7 +152,7 @@ public sealed class GroupTests
         var mirror = rig.Run();
         await mirror.UntilCopied(2);
         var headers = (await rig.West.ReadAsync("orders"))[0].Headers;
-        await rig.West.WriteAsync(new ProduceRecord<string?, string?>("orders", null, "local") { Headers = repeatsHeader ? headers : null });
+        await rig.West.SendAsync(new ProduceRecord<string?, string?>("orders", null, "local") { Headers = repeatsHeader ? headers : null });
         await rig.East.WriteAsync("orders", ["2", "3"]);
         await mirror.UntilCopied(4);
         await rig.East.CommitAsync("billing", "orders", 3);

@@ -57,9 +57,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Writes records whose keys equal their values.</summary>
     public Task WriteAsync(string topic, IEnumerable<string> values, int partition = 0) =>
-        WriteAsync([.. values.Select(value => new ProduceRecord<string?, string?>(topic, value, value) { Partition = partition })]);
+        SendAsync([.. values.Select(value => new ProduceRecord<string?, string?>(topic, value, value) { Partition = partition })]);
 
-    public async Task WriteAsync(params ProduceRecord<string?, string?>[] records)
+    public async Task SendAsync(params ProduceRecord<string?, string?>[] records)
     {
         await using var producer = CreateProducer();
         await Task.WhenAll(Array.ConvertAll(records, record => producer.SendAsync(record).AsTask()));

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Completion;
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.App.Commands.Mirroring.Copying;
+using Barnabas.Client.Administering.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 

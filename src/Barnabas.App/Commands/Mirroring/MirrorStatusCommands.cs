@@ -1,10 +1,13 @@
 using System.CommandLine;
 using System.Globalization;
 using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Mirroring.Copying;
 using Barnabas.App.Output;
+using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Protocol.Mirroring;
+using MirrorReport = Barnabas.Connect.Mirror.MirrorReport;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -17,12 +20,15 @@ internal static class MirrorStatusCommands
         return AdminCommand.Create("list", "List the mirrors whose target is this cluster", [format], async (admin, parsed, token) =>
         {
             var table = new Table("mirror", "source", "state", "topics", "patterns");
-            foreach (var mirror in await DescribeAllAsync(admin, token).ConfigureAwait(false))
+            var (mirrors, copies) = await DescribeBothModesAsync(admin, parsed, null, token).ConfigureAwait(false);
+            foreach (var mirror in mirrors)
             {
                 table.Add(
                     mirror.Name, mirror.Definition.Source, mirror.State, mirror.Topics.Count, mirror.Definition.Find(MirrorKeys.Topics));
             }
 
+            copies.ForEach(copy => table.Add(
+                copy.Name, copy.Status.Source, CopyStatus.GetState(copy), copy.Status.Topics.Count, copy.Status.Patterns));
             table.Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
         });
     }
@@ -36,17 +42,21 @@ internal static class MirrorStatusCommands
         const string Description = "Show the state and the lag of each mirror topic, and why it has stopped";
         return AdminCommand.Create("status", Description, [name, partitions, format], async (admin, parsed, token) =>
         {
-            var mirrors = parsed.GetValue(name) is { } single
-                ? [await new MirrorAdmin(admin).DescribeAsync(single, token).ConfigureAwait(false)]
-                : await DescribeAllAsync(admin, token).ConfigureAwait(false);
+            var (mirrors, copies) = await DescribeBothModesAsync(admin, parsed, parsed.GetValue(name), token).ConfigureAwait(false);
+            List<MirrorStatusLine> lines = [.. mirrors.SelectMany(mirror => mirror.GetLines()), .. copies.SelectMany(CopyStatus.GetLines)];
+            if (parsed.GetValue(partitions) && mirrors.Count == 0 && copies.Count > 0)
+            {
+                throw new ArgumentException("a mirror in copy mode reports only whole topics; remove --partitions");
+            }
+
             if (parsed.GetValue(partitions) || parsed.GetValue(format) is not (null or "table"))
             {
-                (parsed.GetValue(partitions) ? CreatePartitionTable(mirrors) : CreateDetails(mirrors))
+                (parsed.GetValue(partitions) ? CreatePartitionTable(mirrors) : CreateDetails(lines))
                     .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
             }
             else
             {
-                Print(mirrors, showsMirror: parsed.GetValue(name) is null, parsed.InvocationConfiguration.Output);
+                Print(lines, showsMirror: parsed.GetValue(name) is null, parsed.InvocationConfiguration.Output);
             }
         });
     }
@@ -59,10 +69,10 @@ internal static class MirrorStatusCommands
     }
 
     /// <summary>Returns the status in the JSON formats.</summary>
-    public static Table CreateDetails(List<MirrorStatus> mirrors)
+    public static Table CreateDetails(IEnumerable<MirrorStatusLine> lines)
     {
         var table = new Table("mirror", "topic", "state", "lag", "behind ms", "note");
-        foreach (var line in mirrors.SelectMany(mirror => mirror.GetLines()))
+        foreach (var line in lines)
         {
             table.Add(line.Mirror, line.Topic, line.State, line.Lag, line.BehindMs, line.Note);
         }
@@ -79,9 +89,28 @@ internal static class MirrorStatusCommands
         _ => string.Create(CultureInfo.InvariantCulture, $"{ms / 3_600_000.0:0.0} h"),
     };
 
-    private static void Print(List<MirrorStatus> mirrors, bool showsMirror, TextWriter output)
+    /// <summary>Returns the mirrors with a name, or all mirrors if the name is null.</summary>
+    private static async Task<(List<MirrorStatus> Exact, List<MirrorReport> Copies)> DescribeBothModesAsync(
+        Admin admin, ParseResult parsed, string? name, CancellationToken token)
     {
-        var (lines, skipped) = (mirrors.SelectMany(mirror => mirror.GetLines()).ToList(), showsMirror ? 0 : 1);
+        var (copies, mirrors) = (await CopyStatus.DescribeAsync(admin, parsed, name, token).ConfigureAwait(false), new MirrorAdmin(admin));
+        try
+        {
+            var found = name is not null && copies.Count == 0
+                ? [await mirrors.FindAsync(name, token).ConfigureAwait(false)]
+                : (await mirrors.ListAsync(token).ConfigureAwait(false)).FindAll(mirror => name is null || mirror.Name == name);
+            return (await mirrors.DescribeAsync(found, null, token).ConfigureAwait(false), copies);
+        }
+        catch (BarnabasException denied) when (denied.Error == ErrorCode.ClusterAuthorizationFailed && name is not null && copies.Count > 0)
+        {
+            // Copy mode needs no permission on the cluster.
+            return ([], copies);
+        }
+    }
+
+    private static void Print(List<MirrorStatusLine> lines, bool showsMirror, TextWriter output)
+    {
+        var skipped = showsMirror ? 0 : 1;
         var table = new Table(new[] { "mirror", "topic", "state", "lag", "behind", "note" }[skipped..]);
         foreach (var line in lines.Where(line => line.Topic is not null))
         {

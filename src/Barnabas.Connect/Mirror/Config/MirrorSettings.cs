@@ -40,6 +40,9 @@ internal sealed class NameFilter(string key, string? included, string? excluded 
 {
     private readonly NamePattern[] _included = Parse(key, included), _excluded = Parse($"{key}.exclude", excluded);
 
+    /// <summary>The first list as it was written.</summary>
+    public string Included { get; } = included ?? "";
+
     public bool IsEmpty => _included.Length == 0;
 
     public bool IsMatch(string name) => _included.Any(each => each.IsMatch(name)) && !_excluded.Any(each => each.IsMatch(name));

@@ -18,7 +18,7 @@ internal static class MirrorSkipCommand
         return AdminCommand.Create("skip", Description, [name, topic, execute], async (admin, parsed, cancellationToken) =>
         {
             var (mirror, source) = (parsed.GetValue(name)!, parsed.GetValue(topic)!);
-            var report = await CopyStatus.FindAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)
+            var report = (await CopyStatus.DescribeAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)).FirstOrDefault()
                 ?? throw new ArgumentException($"there is no mirror '{mirror}' in copy mode; select its target cluster with --brokers");
             var failure = report.Failures.GetValueOrDefault(source) ?? throw new ArgumentException(
                 $"no loss has stopped a topic '{source}'; 'barnabas mirror status {mirror}' shows the topics by their names at the source");
