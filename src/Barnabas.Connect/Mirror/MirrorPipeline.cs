@@ -14,6 +14,9 @@ internal sealed class MirrorPipeline : IConnector
 {
     private readonly Lock _lock = new();
     private readonly InstanceRunner _runner;
+
+    // The last message about each topic. Owned by the loop of the current session.
+    private readonly Dictionary<string, string> _topicMessages = [];
     private volatile MirrorStatus _status;
 
     public MirrorPipeline(MirrorSettings settings, ConnectLog log, MirrorLimits? limits = null)
@@ -54,6 +57,18 @@ internal sealed class MirrorPipeline : IConnector
         }
     }
 
+    /// <summary>Logs a message unless it repeats the topic's last one, as it does in each new session. Call it on the loop.</summary>
+    public void LogTopic(string topic, Action<string> write, string message)
+    {
+        if (_topicMessages.GetValueOrDefault(topic) != message)
+        {
+            write(_topicMessages[topic] = message);
+        }
+    }
+
+    /// <summary>Forgets the last message about a topic that no longer exists. Call it on the loop.</summary>
+    public void ForgetTopic(string topic) => _topicMessages.Remove(topic);
+
     public void Report(InstancePhase phase, string? error = null) => Update(status => status with
     {
         Phase = phase switch
@@ -76,17 +91,11 @@ internal sealed class MirrorPipeline : IConnector
     {
         await using var source = new Admin(Source.Configure(new AdminOptions { CallTimeoutMs = Limits.SourceTimeoutMs }));
         Dictionary<string, Rejection> rejections = [];
+        _topicMessages.Clear();
         while (true)
         {
             var stored = new MirrorState(await state.ReadAllAsync(admin, cancellationToken));
-            if (stored.ReadStatus() is { } previous)
-            {
-                Update(status => status with
-                {
-                    Topics = previous.Topics, MeasuredMs = previous.MeasuredMs, GroupsSyncedMs = previous.GroupsSyncedMs,
-                });
-            }
-
+            Update(status => status with { GroupsSyncedMs = stored.ReadStatus()?.GroupsSyncedMs });
             try
             {
                 await using var session = new MirrorSession(this, writer, stored, rejections);

@@ -33,10 +33,11 @@ public sealed partial class MirrorCopyPageTests : IDisposable
         var run = Snippets.With("docs/operate/mirror-copy.md", "mirror run").Trim();
         var mirror = _runner.Launch(run);
         WaitForStatus(@"orders +mirroring +0 .*\npayments +mirroring +0 (.*\n)+.*were translated");
-        Polling.Until(() => _runner.TryRun($"barnabas group lag billing -o jsonl {Target}").Text.Contains("\"offset\":2,"));
+        Polling.Until(() => _runner.TryRun($"barnabas group lag billing -o jsonl {Target}").Text.Contains("\"committed\":2,"));
         Follow(Snippets.With("docs/operate/mirror-copy.md", "$ barnabas mirror status"));
         Assert.Equal("3\n", _runner.Run($"barnabas consume orders -g billing -n 1 {Target}"));
         Assert.Matches(@"\ndr +\S+ +mirroring +2 +orders,pay\.\*\n", _runner.Run($"barnabas mirror list {Target}"));
+        Assert.Contains("runs in copy mode", _runner.TryRun($"barnabas mirror promote dr --execute {Target}").Errors);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://127.0.0.1:{httpPort}") };
         Assert.Equal(
             FindMetrics(await File.ReadAllTextAsync(Checkout.At("docs/reference/metrics.md"))),

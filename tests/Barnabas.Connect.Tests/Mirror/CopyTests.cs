@@ -146,10 +146,15 @@ public sealed class CopyTests
         await mirror.UntilMirroring("orders");
         rig.East.Broker.Faults.Add(ApiKey.Metadata, new RequestFault { DropsConnection = true }, int.MaxValue);
         MirrorStatus? stored = null;
-        await Polling.Until(() => stored?.Phase == MirrorPhase.Retrying, async () => stored = (await rig.Control.DescribeAsync(default))!.Status);
+
+        // The time behind includes the time that the failed call has waited.
+        await Polling.Until(
+            () => stored is { Phase: MirrorPhase.Retrying, Topics: [{ BehindMs: > 0 }] },
+            async () => stored = (await rig.Control.DescribeAsync(default))!.Status);
         Assert.StartsWith("A request to the source failed", stored!.LastError);
         var topic = Assert.Single(stored.GetTopics(stored.MeasuredMs + 60_000));
-        Assert.Equal((MirrorPhase.Retrying, null, 60_000), (topic.Phase, topic.Lag, topic.BehindMs));
+        Assert.Equal((MirrorPhase.Retrying, null), (topic.Phase, topic.Lag));
+        Assert.True(topic.BehindMs > 60_000);
 
         rig.East.Broker.Faults.Clear();
         await mirror.UntilMirroring("orders");

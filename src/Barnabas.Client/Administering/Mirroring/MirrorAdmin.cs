@@ -13,6 +13,7 @@ internal sealed class MirrorAdmin(Admin admin)
     /// <summary>The reason for a wait that needs nothing from the operator.</summary>
     public const string BrokersAreWorking = "the brokers are applying the change";
 
+    private const string CopyModeTopicPrefix = "_mirror.";
     private const int MinPollMs = 20, MaxPollMs = 250, MaxConcurrentChanges = 50;
 
     /// <summary>How long a command waits for a broker that the others do not need.</summary>
@@ -26,11 +27,25 @@ internal sealed class MirrorAdmin(Admin admin)
     public async Task<MirrorDefinition> FindAsync(string name, CancellationToken cancellationToken)
     {
         var mirrors = await ListAsync(cancellationToken).ConfigureAwait(false);
-        var names = mirrors.ConvertAll(mirror => mirror.Name);
-        return mirrors.Find(mirror => mirror.Name == name) ?? throw new ArgumentException($"there is no mirror '{name}'; "
-            + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
-            : names.Count > 0 ? $"the cluster has {Wording.List(names)}"
-            : "this cluster has none. A mirror is stored in its target cluster, so check the address"));
+        if (mirrors.Find(mirror => mirror.Name == name) is { } found)
+        {
+            return found;
+        }
+
+        List<string> names =
+        [
+            .. mirrors.Select(mirror => mirror.Name),
+            .. from topic in await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)
+               where topic.Name.StartsWith(CopyModeTopicPrefix, StringComparison.Ordinal)
+               select topic.Name[CopyModeTopicPrefix.Length..],
+        ];
+        throw new ArgumentException(names.Contains(name)
+            ? $"mirror {name} runs in copy mode, to which this command does not apply. Its topics are already writable; to pause or end "
+                + "the mirror, stop 'barnabas mirror run'"
+            : $"there is no mirror '{name}'; "
+                + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
+                : names.Count > 0 ? $"the cluster has {Wording.List(names)}"
+                : "this cluster has none. A mirror is stored in its target cluster, so check the address"));
     }
 
     /// <summary>Returns those of the topics that are or were mirror topics, and whose configuration the principal may describe.</summary>

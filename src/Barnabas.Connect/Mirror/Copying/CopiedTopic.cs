@@ -43,11 +43,12 @@ internal sealed class CopiedTopic(string name, string target)
     /// <summary>Whether the target topic was deleted, so that the open transaction must not be committed. Any thread may set it.</summary>
     public bool IsReplaced { get => _isReplaced; set => _isReplaced = value; }
 
-    public TopicStatus GetStatus(long nowMs)
+    /// <summary>Returns the status. Without the source, the lag is unknown, and the time behind counts from the last contact.</summary>
+    public TopicStatus GetStatus(long nowMs, bool hasSource)
     {
         var failure = Problem ?? Entry?.Failure?.Reason;
         var phase = failure is not null ? MirrorPhase.Failed : Route is null ? MirrorPhase.Starting : MirrorPhase.Mirroring;
-        var isKnown = phase == MirrorPhase.Mirroring && Array.TrueForAll(Partitions, partition => partition.Lag is not null);
+        var isKnown = hasSource && phase == MirrorPhase.Mirroring && Array.TrueForAll(Partitions, partition => partition.Lag is not null);
         var behindMs = Partitions.Max(each => isKnown && each.Lag == 0 ? 0 : (long?)Math.Max(0, nowMs - each.CaughtUpMs));
         return new TopicStatus(
             name, target, phase, isKnown ? Partitions.Sum(partition => partition.Lag) : null, behindMs,

@@ -115,13 +115,10 @@ internal sealed class MirrorCommitter(MirrorPipeline pipeline, TransactionWriter
         }
     }
 
-    // Without the source, the lag is unknown. The last measurement then stays, and its age shows how far the mirror may be behind.
     private Measurement Measure()
     {
-        var (last, nowMs) = (pipeline.Status, WallClock.NowMs);
-        return last.Phase == MirrorPhase.Mirroring
-            ? new([.. topics.Select(topic => topic.GetStatus(nowMs)).OrderBy(topic => topic.Name, StringComparer.Ordinal)], nowMs)
-            : new(last.Topics, last.MeasuredMs);
+        var (hasSource, nowMs) = (pipeline.Status.Phase == MirrorPhase.Mirroring, WallClock.NowMs);
+        return new([.. topics.Select(each => each.GetStatus(nowMs, hasSource)).OrderBy(each => each.Name, StringComparer.Ordinal)], nowMs);
     }
 
     private sealed record Measurement(IReadOnlyList<TopicStatus> Topics, long TimeMs);

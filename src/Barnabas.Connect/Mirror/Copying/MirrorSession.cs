@@ -13,6 +13,9 @@ namespace Barnabas.Connect.Mirror.Copying;
 /// </summary>
 internal sealed class MirrorSession : IAsyncDisposable
 {
+    // A record may fit the source's limit only because its producer compressed it.
+    private const string SizeRemedy = "; raise that limit in the target or with target.KEY in the file, or set target.compression.type";
+
     private readonly ConcurrentQueue<object> _inbox = new();
     private readonly Signal _signal = new();
     private readonly MirrorPipeline _pipeline;
@@ -133,11 +136,7 @@ internal sealed class MirrorSession : IAsyncDisposable
             return;
         }
 
-        if (topic.Route is null)
-        {
-            _pipeline.Log.Information($"Copying {topic.Name} to {topic.Target}.");
-        }
-
+        _pipeline.LogTopic(topic.Name, _pipeline.Log.Information, $"Copying {topic.Name} to {topic.Target}.");
         (topic.Route, topic.Problem) = (route, null);
         Array.ForEach(topic.Partitions, partition => partition.IsOutOfRange = false);
         (_reader ??= new SourceReader(_pipeline.Source, sourceBrokers, Enqueue)).Start(topic, sourceId);
@@ -146,9 +145,9 @@ internal sealed class MirrorSession : IAsyncDisposable
     /// <summary>Stops a topic until a check succeeds, which happens after a delay.</summary>
     public void Stop(CopiedTopic topic, string? problem, long retryMs = 0)
     {
-        if (problem is not null && problem != topic.Problem)
+        if (problem is not null)
         {
-            _pipeline.Log.Warning($"The topic {topic.Name} has stopped: {problem}.");
+            _pipeline.LogTopic(topic.Name, _pipeline.Log.Warning, $"The topic {topic.Name} has stopped: {problem}.");
         }
 
         _reader?.Stop(topic);
@@ -286,7 +285,8 @@ internal sealed class MirrorSession : IAsyncDisposable
             or ErrorCode.PolicyViolation or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp or ErrorCode.InvalidTopicException
             or ErrorCode.UnsupportedCompressionType
         && Topics.Values.FirstOrDefault(topic => topic.Target == target) is { } rejected
-            ? Reject(rejected, $"the target rejects a record: {(_writer.RecordFailure?.Message ?? failure.Message).TrimEnd('.')}")
+            ? Reject(rejected, $"the target rejects a record: {(_writer.RecordFailure?.Message ?? failure.Message).TrimEnd('.')}"
+                + (failure.Error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge ? SizeRemedy : ""))
             : null;
 
     private TargetTopicException Reject(CopiedTopic topic, string reason) =>

@@ -198,6 +198,7 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
         session.RemovePartitions(topic);
         session.Store(topic, null);
         session.Topics.TryRemove(topic.Name, out _);
+        pipeline.ForgetTopic(topic.Name);
     }
 
     private Task<ConfiguredTopic?> FindSourceAsync(CopiedTopic topic, CancellationToken cancellationToken) =>
