@@ -34,7 +34,9 @@ internal readonly ref struct OriginHeader(long offset, ReadOnlySpan<byte> cluste
         return isValid;
     }
 
-    /// <summary>Returns a record's source offset if a mirror copied the record from this cluster into this topic, and otherwise -1.</summary>
+    /// <summary>
+    /// Returns a record's source offset if a mirror copied the record from this cluster into this topic, and otherwise -1.
+    /// </summary>
     public static long FindOffset(RecordHeaderReader headers, ReadOnlySpan<byte> topicId, ReadOnlySpan<byte> cluster)
     {
         while (headers.TryRead(out var name, out var value))

@@ -29,7 +29,8 @@ public sealed class CopyKillTests(ITestOutputHelper output) : IDisposable
     [ProgramFact]
     public async Task Kafka_has_each_record_once_and_a_group_continues_at_its_next_record()
     {
-        using var target = BrokerProcess.Start(BrokerKind.Kafka, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "2000" });
+        using var target = BrokerProcess.Start(
+            BrokerKind.Kafka, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "2000" });
         using var source = BrokerProcess.Start(BrokerKind.Barnabas);
         await using var sourceAdmin = new Admin(new AdminOptions { BootstrapServers = source.Bootstrap });
         await using var targetAdmin = new Admin(new AdminOptions { BootstrapServers = target.Bootstrap });
@@ -76,11 +77,13 @@ public sealed class CopyKillTests(ITestOutputHelper output) : IDisposable
         var copies = Read(target);
         Assert.All(originals, records => Assert.Equal(records.Select(each => each.Text), copies[records.Key].Select(each => each.Text)));
 
-        var expected = unread.Select(each => (each.Key, copies[each.Key].Single(copy => copy.Text == each.Value[0].Text).Offset)).ToHashSet();
+        var expected =
+            unread.Select(each => (each.Key, copies[each.Key].Single(copy => copy.Text == each.Value[0].Text).Offset)).ToHashSet();
         var isTranslated = false;
         await Polling.Until(() => isTranslated, async () => isTranslated = expected.SetEquals(
             (await targetAdmin.Groups.GetOffsetsAsync("billing")).Select(each => (each.Key.Partition, each.Value.Offset))));
-        var continued = Command.Run("kcat", ["-b", target.Bootstrap, "-G", "billing", "-e", "-q", "-f", @"%k %s %T\n", "orders"]).Succeeded();
+        var continued = Command.Run("kcat", ["-b", target.Bootstrap, "-G", "billing", "-e", "-q", "-f", @"%k %s %T\n", "orders"])
+            .Succeeded();
         Assert.Equal(
             unread.Values.SelectMany(records => records, (_, record) => record.Text).Order(),
             continued.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());

@@ -81,7 +81,8 @@ public sealed partial class MirrorCopyPageTests : IDisposable
     private ChildProcess Launch(string name, int port, int saslPort)
     {
         _runner.Write(
-            $"{name}.properties", "process.roles=broker,controller", "node.id=1", $"log.dirs={name}", "controller.listener.names=CONTROLLER",
+            $"{name}.properties", "process.roles=broker,controller", "node.id=1", $"log.dirs={name}",
+            "controller.listener.names=CONTROLLER",
             $"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},SASL_PLAINTEXT://127.0.0.1:{saslPort}",
             $"controller.quorum.bootstrap.servers=127.0.0.1:{port + 1}", "sasl.enabled.mechanisms=SCRAM-SHA-512",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",

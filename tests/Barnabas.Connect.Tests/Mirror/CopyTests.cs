@@ -28,13 +28,17 @@ public sealed class CopyTests
         var (originals, copies) = (await rig.East.ReadAsync("orders"), await rig.West.ReadAsync("orders"));
         Assert.Equal(originals.Select(each => Describe(each, each.Headers)), copies.Select(each => Describe(each, each.Headers[..^1])));
         var id = (await rig.West.Admin.Topics.DescribeAsync("orders")).Id;
-        Assert.Equal(originals.Select(each => new[] { $"{each.Offset}", $"{id}", rig.East.Broker.ClusterId }), copies.Select(each => each.Origin));
-        Assert.Contains(await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")), each => each is { Name: "retention.ms", Value: "-1" });
+        Assert.Equal(
+            originals.Select(each => new[] { $"{each.Offset}", $"{id}", rig.East.Broker.ClusterId }), copies.Select(each => each.Origin));
+        Assert.Contains(
+            await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")),
+            each => each is { Name: "retention.ms", Value: "-1" });
         Assert.DoesNotContain(await rig.East.Admin.Topics.ListAsync(), topic => topic.Name.StartsWith("_mirror", StringComparison.Ordinal));
 
         static string Describe(Stored record, KeyValuePair<string, byte[]?>[] headers) =>
             $"{record.Partition} {record.Key ?? "null"} {record.Value ?? "null"} {record.TimestampMs} "
-            + string.Join(',', headers.Select(header => $"{header.Key}={(header.Value is { } value ? Convert.ToHexString(value) : "null")}"));
+            + string.Join(',', headers.Select(
+                header => $"{header.Key}={(header.Value is { } value ? Convert.ToHexString(value) : "null")}"));
     }
 
     [Fact]
@@ -132,7 +136,8 @@ public sealed class CopyTests
         async Task UntilLast(int number)
         {
             var isCopied = false;
-            await Polling.Until(() => isCopied, async () => isCopied = (await rig.West.ReadAsync("orders")).Any(each => each.Value == $"{number}"));
+            await Polling.Until(
+                () => isCopied, async () => isCopied = (await rig.West.ReadAsync("orders")).Any(each => each.Value == $"{number}"));
         }
     }
 

@@ -138,7 +138,8 @@ public sealed class FailureTests
     public async Task Compacted_topic_stops_if_tombstones_may_be_gone()
     {
         await using var rig = await MirrorRig.StartAsync();
-        await rig.East.CreateAsync("users", 1, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0", "segment.ms=1");
+        await rig.East.CreateAsync(
+            "users", 1, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0", "segment.ms=1");
         await rig.East.WriteAsync("users", ["a"]);
         await rig.CopyAsync(1);
         await rig.West.ConfigureAsync("users", "min.compaction.lag.ms", "3600000");
@@ -168,7 +169,8 @@ public sealed class FailureTests
         await mirror.UntilMirroring("other");
         await rig.West.ConfigureAsync("orders", "max.message.bytes", "10000");
         await mirror.UntilCopied(4);
-        Assert.Equal(($"1 {new string('x', 1000)} 3", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
+        Assert.Equal(
+            ($"1 {new string('x', 1000)} 3", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
     }
 
     [Fact]
@@ -208,7 +210,9 @@ public sealed class FailureTests
         await rig.East.WriteAsync("orders", Numbers(10, 10));
         await mirror.UntilCopied(30);
         Assert.Equal(Numbers(0, 20), (await rig.West.ReadAsync("orders")).Select(record => record.Value));
-        Assert.Contains(await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")), each => each is { Name: "retention.ms", Value: "-1" });
+        Assert.Contains(
+            await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")),
+            each => each is { Name: "retention.ms", Value: "-1" });
     }
 
     [Fact]

@@ -158,6 +158,7 @@ public sealed class GroupTests
         await rig.East.CommitAsync("billing", "orders", 3);
         await mirror.UntilGroupsSynced();
         Assert.Null(await rig.West.FindOffsetAsync("billing", "orders"));
-        await mirror.Until(_ => mirror.Find("orders")!.Note == "group offsets are not translated, because the target topic has other writers");
+        await mirror.Until(
+            _ => mirror.Find("orders")!.Note == "group offsets are not translated, because the target topic has other writers");
     }
 }

@@ -9,7 +9,8 @@ using Barnabas.Shared;
 namespace Barnabas.Connect.Tests.Mirror;
 
 /// <summary>A committed record.</summary>
-internal sealed record Stored(int Partition, long Offset, string? Key, string? Value, long TimestampMs, KeyValuePair<string, byte[]?>[] Headers)
+internal sealed record Stored(
+    int Partition, long Offset, string? Key, string? Value, long TimestampMs, KeyValuePair<string, byte[]?>[] Headers)
 {
     /// <summary>The parts of the origin header.</summary>
     public string[] Origin => Encoding.ASCII.GetString(Assert.Single(Headers, header => header.Key == "barnabas.origin").Value!).Split(',');
@@ -47,7 +48,10 @@ internal sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Creates a topic with settings such as <c>cleanup.policy=compact</c>.</summary>
     public Task CreateAsync(string topic, int partitions = 1, params string[] configs) => Admin.Topics.CreateAsync(
-        new NewTopic(topic, partitions) { Configs = configs.Select(each => each.Split('=')).ToDictionary(each => each[0], each => each[1]) });
+        new NewTopic(topic, partitions)
+        {
+            Configs = configs.Select(each => each.Split('=')).ToDictionary(each => each[0], each => each[1]),
+        });
 
     public Task ConfigureAsync(string topic, string key, string value) =>
         Admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { [key] = value });
@@ -76,10 +80,12 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task<long> GetEndAsync(string topic, int partition = 0) =>
         (await Admin.Topics.GetEndOffsetsAsync([new(topic, partition)])).Values.Single();
 
-    public async Task<List<string>> ListAsync() => [.. (await Admin.Topics.ListAsync()).Select(topic => topic.Name).Where(name => name[0] != '_')];
+    public async Task<List<string>> ListAsync() =>
+        [.. (await Admin.Topics.ListAsync()).Select(topic => topic.Name).Where(name => name[0] != '_')];
 
-    public Task CommitAsync(string group, string topic, long offset, int partition = 0, string metadata = "") => Admin.Groups.SetOffsetsAsync(
-        group, new Dictionary<TopicPartition, GroupOffset> { [new(topic, partition)] = new(offset, metadata) });
+    public Task CommitAsync(string group, string topic, long offset, int partition = 0, string metadata = "") =>
+        Admin.Groups.SetOffsetsAsync(
+            group, new Dictionary<TopicPartition, GroupOffset> { [new(topic, partition)] = new(offset, metadata) });
 
     public async Task<GroupOffset?> FindOffsetAsync(string group, string topic, int partition = 0) =>
         (await Admin.Groups.GetOffsetsAsync(group)).GetValueOrDefault(new(topic, partition));
@@ -91,7 +97,8 @@ internal sealed class TestCluster : IAsyncDisposable
             [.. (await Admin.Topics.DescribeAsync(topic)).Partitions.Select(each => new TopicPartition(topic, each.Partition))];
         var ends = await Admin.Topics.GetEndOffsetsAsync(partitions);
         ConcurrentQueue<Stored> records = [];
-        var consumer = new Consumer<string?, string?>(new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest });
+        var consumer =
+            new Consumer<string?, string?>(new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest });
         consumer.Assign(partitions);
         var reading = Task.Run(async () =>
         {

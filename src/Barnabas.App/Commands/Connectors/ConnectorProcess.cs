@@ -87,7 +87,8 @@ internal sealed class ConnectorProcess(ConnectorKind kind, ConnectorOutput outpu
         {
             using var text = new PrometheusText();
             WriteMetrics(text);
-            return new HttpReply(200, PrometheusText.ContentType, new ReadOnlyMemory<byte>[] { text.Written.ToArray() }.ToAsyncEnumerable());
+            return new HttpReply(
+                200, PrometheusText.ContentType, new ReadOnlyMemory<byte>[] { text.Written.ToArray() }.ToAsyncEnumerable());
         }
 
         return path == "/health" && GetHealth() is var (isHealthy, state) ? HttpReply.FromText(isHealthy ? 200 : 503, state) : null;

@@ -6,7 +6,8 @@ using Barnabas.Connect.Runtime;
 namespace Barnabas.Connect.Mirror.Copying;
 
 /// <summary>Decides when to commit, and commits the records with the positions that describe them. Owned by the session's loop.</summary>
-internal sealed class MirrorCommitter(MirrorPipeline pipeline, TransactionWriter writer, RecordCopier copier, IEnumerable<CopiedTopic> topics)
+internal sealed class MirrorCommitter(
+    MirrorPipeline pipeline, TransactionWriter writer, RecordCopier copier, IEnumerable<CopiedTopic> topics)
 {
     // A commit pauses the copying, so a mirror with a backlog commits less often.
     private const int BacklogIntervalMs = 250;

@@ -55,7 +55,9 @@ internal sealed class MirrorSession : IAsyncDisposable
     /// <summary>For use on the loop.</summary>
     public MirrorCommitter Committer { get; }
 
-    /// <summary>Runs the loop and other tasks until one of them fails. After a cancellation, it commits the finished work and throws.</summary>
+    /// <summary>
+    /// Runs the loop and other tasks until one of them fails. After a cancellation, it commits the finished work and throws.
+    /// </summary>
     public async Task RunAsync(Func<CancellationToken, Task>[] helpers, CancellationToken cancellationToken)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -159,7 +161,8 @@ internal sealed class MirrorSession : IAsyncDisposable
     public void Fail(CopiedTopic topic, string reason, bool canSkip)
     {
         reason += canSkip
-            ? $"; accept the loss with 'barnabas mirror skip {_pipeline.Settings.Name} {topic.Name}', or delete the target topic to copy again"
+            ? $"; accept the loss with 'barnabas mirror skip {_pipeline.Settings.Name} {topic.Name}', "
+                + "or delete the target topic to copy again"
             : "; delete the target topic to copy again";
         Stop(topic, reason);
         topic.Problem = null;
@@ -194,7 +197,8 @@ internal sealed class MirrorSession : IAsyncDisposable
 
             if (!_inbox.TryDequeue(out var item))
             {
-                await _signal.WaitAsync((int)Math.Max(delayMs, 0), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await _signal.WaitAsync((int)Math.Max(delayMs, 0), cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             else if (item is SourceEvent result)
             {

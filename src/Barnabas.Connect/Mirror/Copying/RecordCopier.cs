@@ -9,7 +9,9 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Connect.Mirror.Copying;
 
-/// <summary>Appends the committed records of fetched batches to the open transaction, without allocating. Owned by the session's loop.</summary>
+/// <summary>
+/// Appends the committed records of fetched batches to the open transaction, without allocating. Owned by the session's loop.
+/// </summary>
 internal sealed class RecordCopier : IDisposable
 {
     private readonly TransactionWriter _writer;
@@ -144,4 +146,5 @@ internal sealed class RecordCopier : IDisposable
 }
 
 /// <summary>Reports a batch that cannot be decoded.</summary>
-internal sealed class UnreadableBatchException(long offset, string reason) : Exception($"the batch at offset {offset} is unreadable: {reason}");
+internal sealed class UnreadableBatchException(long offset, string reason)
+    : Exception($"the batch at offset {offset} is unreadable: {reason}");

@@ -43,13 +43,15 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
     {
         var options = source.Configure(new ConsumerOptions
         {
-            BufferBytes = BufferBytes, MaxFetchBytes = Math.Max(BufferBytes / 2 / brokers, 1 << 20), MaxPartitionFetchBytes = PartitionBytes,
+            BufferBytes = BufferBytes, MaxFetchBytes = Math.Max(BufferBytes / 2 / brokers, 1 << 20),
+            MaxPartitionFetchBytes = PartitionBytes,
         });
 
         // A smaller buffer would let the waiting fetches of idle brokers hold back a busy broker.
         var bufferBytes = int.CreateSaturating(Math.Max(options.BufferBytes, 2L * brokers * options.MaxFetchBytes));
         (_client, _receive) = (new ClientCore(options.ToConnectionSettings()), receive);
-        _fetcher = new Fetcher(_client, options.ToSettings() with { ReadsCommitted = true, MaxBufferedBytes = bufferBytes }, _assigned, this);
+        _fetcher = new Fetcher(
+            _client, options.ToSettings() with { ReadsCommitted = true, MaxBufferedBytes = bufferBytes }, _assigned, this);
     }
 
     /// <summary>Starts to fetch the partitions of a topic that have no run, each at its position.</summary>
@@ -105,7 +107,8 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
         _receive(new SourceEvent.Fetched(fetched, _assigned[fetched.Run.TopicPartition].ReadableEnd, WallClock.NowMs));
 
     void IFetchListener.OnPositionInvalid(AssignedPartition assigned, long divergingOffset) => End(
-        assigned, divergingOffset < 0 ? new SourceEvent.OutOfRange(assigned.Run!) : new SourceEvent.Diverged(assigned.Run!, divergingOffset));
+        assigned,
+        divergingOffset < 0 ? new SourceEvent.OutOfRange(assigned.Run!) : new SourceEvent.Diverged(assigned.Run!, divergingOffset));
 
     void IFetchListener.OnTopicRecreated(AssignedPartition assigned, Uuid topicId)
     {

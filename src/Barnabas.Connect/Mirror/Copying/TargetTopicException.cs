@@ -2,10 +2,12 @@ namespace Barnabas.Connect.Mirror.Copying;
 
 /// <summary>Why the target cannot take the records of a topic.</summary>
 /// <param name="Reason">The message for the operator.</param>
-/// <param name="RetryAtMs">The time of the next attempt as <see cref="Environment.TickCount64"/>, or null if an operator must decide.</param>
+/// <param name="RetryAtMs">When to retry, as <see cref="Environment.TickCount64"/>, or null if an operator must decide.</param>
 internal sealed record Rejection(string Reason, long? RetryAtMs);
 
-/// <summary>Ends a session because of one target topic. The open transaction is aborted, and the other topics continue in a new session.</summary>
+/// <summary>
+/// Ends a session because of one target topic. The open transaction is aborted, and the other topics continue in a new session.
+/// </summary>
 /// <param name="topic">The name of the topic at the source.</param>
 /// <param name="rejection">The reason to stop the topic, or null if the topic was deleted and starts again.</param>
 internal sealed class TargetTopicException(string topic, Rejection? rejection) : Exception(rejection?.Reason)

@@ -43,7 +43,8 @@ internal sealed class GroupSync(
                 pipeline.Log.Warning($"Group offsets are not translated: {_error}. The mirror retries until it succeeds.");
             }
 
-            pipeline.Update(status => status with { GroupsError = _error, GroupsSyncedMs = _error is null ? startedMs : status.GroupsSyncedMs });
+            pipeline.Update(
+                status => status with { GroupsError = _error, GroupsSyncedMs = _error is null ? startedMs : status.GroupsSyncedMs });
             session.Post(session.Committer.MarkStatusOutdated);
         }
     }
@@ -51,7 +52,8 @@ internal sealed class GroupSync(
     private async Task SyncAsync(CancellationToken cancellationToken)
     {
         var groups = (await source.Groups.ListAsync(cancellationToken).At(ClusterCalls.Source))
-            .Where(group => group.Kind != GroupKind.Share && pipeline.Settings.Groups.IsMatch(group.Id)).Select(group => group.Id).ToHashSet();
+            .Where(group => group.Kind != GroupKind.Share && pipeline.Settings.Groups.IsMatch(group.Id))
+            .Select(group => group.Id).ToHashSet();
         foreach (var gone in _written.Keys.Where(group => !groups.Contains(group)))
         {
             Remember(gone, null);
@@ -59,7 +61,8 @@ internal sealed class GroupSync(
 
         // A group with members on the target has moved there. The coordinator also rejects a commit for it.
         groups.ExceptWith((await target.Groups.ListAsync(cancellationToken).At(ClusterCalls.Target))
-            .Where(group => group.State is not (GroupState.Empty or GroupState.Dead) || group.Kind == GroupKind.Share).Select(group => group.Id));
+            .Where(group => group.State is not (GroupState.Empty or GroupState.Dead) || group.Kind == GroupKind.Share)
+            .Select(group => group.Id));
         var offsets = new ConcurrentBag<SourceOffset>();
         await ForEachAsync(groups, MaxConcurrentGroups, group => $"group {group}", async group =>
         {
@@ -78,7 +81,8 @@ internal sealed class GroupSync(
             topic => TranslateAsync(topic.Key, topic, previous, cancellationToken), cancellationToken);
         await ForEachAsync(
             offsets.Where(each => _translated.ContainsKey((each.Partition, each.Offset.Offset))).GroupBy(each => each.Group),
-            MaxConcurrentGroups, group => $"group {group.Key}", group => CommitAsync(group.Key, group, cancellationToken), cancellationToken);
+            MaxConcurrentGroups, group => $"group {group.Key}", group => CommitAsync(group.Key, group, cancellationToken),
+            cancellationToken);
     }
 
     private async Task TranslateAsync(
@@ -122,7 +126,8 @@ internal sealed class GroupSync(
         Dictionary<TopicPartition, GroupOffset> changes = [];
         foreach (var (_, partition, origin) in offsets)
         {
-            var (name, offset) = (new TopicPartition(partition.Topic.Target, partition.Index), _translated[(partition, origin.Offset)].Offset);
+            var (name, offset) =
+                (new TopicPartition(partition.Topic.Target, partition.Index), _translated[(partition, origin.Offset)].Offset);
             var wanted = new GroupOffset(offset, origin.Metadata);
 
             // An offset that the mirror did not write is the progress of a consumer on the target, and is never lowered.

@@ -2,7 +2,9 @@ using Barnabas.Connect.Mirror.State;
 
 namespace Barnabas.Connect.Mirror.Groups;
 
-/// <summary>The records that one transaction copied to a partition. Origins are source offsets. A target offset is -1 if it is unknown.</summary>
+/// <summary>
+/// The records that one transaction copied to a partition. Origins are source offsets. A target offset is -1 if it is unknown.
+/// </summary>
 internal readonly record struct CopiedSpan(long FirstOrigin, long LastOrigin, long FirstOffset, long LastOffset, long Count)
 {
     /// <summary>Whether no other record lies between these records on the target.</summary>

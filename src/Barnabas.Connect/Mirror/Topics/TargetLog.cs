@@ -5,7 +5,9 @@ using Barnabas.Client.Browsing;
 
 namespace Barnabas.Connect.Mirror.Topics;
 
-/// <summary>Reads the committed records of one target topic. Calls fail with <see cref="BarnabasException"/>. Owned by one caller.</summary>
+/// <summary>
+/// Reads the committed records of one target topic. Calls fail with <see cref="BarnabasException"/>. Owned by one caller.
+/// </summary>
 internal sealed class TargetLog(Admin admin, TopicInfo topic) : IDisposable
 {
     // A record is assumed to have about this size, so that a short range needs only a small fetch.

@@ -24,7 +24,8 @@ internal sealed class TopicDiscovery(
     /// <exception cref="ConnectException">The settings name the wrong clusters.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var retry = new RetryDelay(ConnectorKind.Mirror, pipeline.Limits, error => pipeline.Report(InstancePhase.Retrying, error), pipeline.Log);
+        var retry = new RetryDelay(
+            ConnectorKind.Mirror, pipeline.Limits, error => pipeline.Report(InstancePhase.Retrying, error), pipeline.Log);
         while (true)
         {
             try
@@ -71,7 +72,8 @@ internal sealed class TopicDiscovery(
         try
         {
             await Parallel.ForEachAsync(
-                session.Topics.Values, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentTopics, CancellationToken = cancellationToken },
+                session.Topics.Values,
+                new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentTopics, CancellationToken = cancellationToken },
                 async (topic, token) =>
                     await starter.SyncAsync(topic, sources.GetValueOrDefault(topic.Name), targets.GetValueOrDefault(topic.Target), token));
         }
@@ -131,7 +133,8 @@ internal sealed class TopicDiscovery(
                 }
 
                 var topic = new CopiedTopic(info.Name, prefix + info.Name);
-                entries.Add((topic, new(topic.Target, $"{info.Id}", prefix == "" && lineage.Count == 0 ? [] : [.. lineage, clusters.Source])));
+                entries.Add(
+                    (topic, new(topic.Target, $"{info.Id}", prefix == "" && lineage.Count == 0 ? [] : [.. lineage, clusters.Source])));
             }
 
             await session.CommitAsync(
@@ -173,7 +176,8 @@ internal sealed class TopicDiscovery(
             select (Name: new TopicPartition(topic.Name, partition.Index), Partition: partition)).ToList();
         var timeMs = WallClock.NowMs;
         var ends = await source.Calls.FindOffsetsAsync(
-            partitions.ToDictionary(each => each.Name, _ => OffsetLookup.Latest), source.Calls.Begin(cancellationToken), readsCommitted: true)
+            partitions.ToDictionary(each => each.Name, _ => OffsetLookup.Latest), source.Calls.Begin(cancellationToken),
+            readsCommitted: true)
             .At(ClusterCalls.Source);
         session.Post(() =>
         {

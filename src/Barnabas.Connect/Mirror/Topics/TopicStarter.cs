@@ -52,7 +52,8 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             {
                 session.Post(() => topic.Problem = null);
             }
-            else if (Environment.TickCount64 >= topic.RetryAtMs && (topic.Route is null || topic.Partitions.Length < source.Partitions.Count))
+            else if (Environment.TickCount64 >= topic.RetryAtMs
+                && (topic.Route is null || topic.Partitions.Length < source.Partitions.Count))
             {
                 await StartAsync(topic, cancellationToken);
             }
@@ -76,7 +77,8 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
         };
     }
 
-    private static bool IsCurrentTarget(CopiedTopic topic, TopicInfo? target) => target is not null && topic.Entry?.TargetId == $"{target.Id}";
+    private static bool IsCurrentTarget(CopiedTopic topic, TopicInfo? target) =>
+        target is not null && topic.Entry?.TargetId == $"{target.Id}";
 
     /// <summary>Stops only this topic if a call for it fails.</summary>
     private async Task GuardAsync(CopiedTopic topic, Func<Task> work)
@@ -142,7 +144,8 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             }
 
             // Records of a new partition that the source has already deleted are missing, like those of any other partition.
-            session.AddPartitions(topic, starts.Skip(topic.Partitions.Length).Select(start => new StoredPosition(resumes ? 0 : start, -1, nowMs)));
+            session.AddPartitions(
+                topic, starts.Skip(topic.Partitions.Length).Select(start => new StoredPosition(resumes ? 0 : start, -1, nowMs)));
             if (wasRunning || !resumes || IsWithinLog(topic, starts, ends))
             {
                 session.Start(topic, route, source.Info.Id, clusters.SourceBrokers);

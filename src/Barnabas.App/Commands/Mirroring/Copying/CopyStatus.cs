@@ -65,7 +65,8 @@ internal static class CopyStatus
 
         yield return Describe(
             GetName(status.Phase),
-            $"copy mode{(status.Source is [_, ..] ? $" from {status.Source}" : "")}, {Plural.Format(report.Instances, "instance")} running");
+            $"copy mode{(status.Source is [_, ..] ? $" from {status.Source}" : "")}, "
+            + $"{Plural.Format(report.Instances, "instance")} running");
         if (status.GroupsSyncedMs is { } syncedMs)
         {
             yield return Describe(MirrorStatusLine.Remark, $"group offsets were translated {FormatAge(syncedMs)} ago");

@@ -14,7 +14,8 @@ internal static class MirrorRunCommand
     public static Command CreateCommand()
     {
         var file = new Argument<string>("file") { Description = "The properties file of the mirror" };
-        var command = new Command("run", "Copy topics into any cluster until interrupted (copy mode). A second instance stands by") { file };
+        var command =
+            new Command("run", "Copy topics into any cluster until interrupted (copy mode). A second instance stands by") { file };
 
         // The usual hint after an authorization error names connection options, which this command takes from the file.
         command.SetAction((parsed, cancellationToken) => CommandRunner.RunAsync(
