@@ -14,7 +14,7 @@ internal static class MirrorSkipCommand
         var name = new Argument<string>("name") { Description = "The name of the mirror" }.Complete(CopyStatus.ListAsync);
         var topic = new Argument<string>("topic") { Description = "The name of the topic at the source" };
         var execute = AdminCommand.CreateExecuteOption();
-        const string Description = "Accept that records are missing, and continue a failed topic (copy mode)";
+        const string Description = "Accept a loss, and continue each partition of a failed topic at its next record (copy mode)";
         return AdminCommand.Create("skip", Description, [name, topic, execute], async (admin, parsed, cancellationToken) =>
         {
             var (mirror, source) = (parsed.GetValue(name)!, parsed.GetValue(topic)!);
@@ -29,15 +29,11 @@ internal static class MirrorSkipCommand
 
             var plan = new Table("topic", "accepted loss");
             plan.Add(source, failure.Reason.Split(';')[0]);
-            AdminCommand.Print(plan, null);
-            if (!parsed.GetValue(execute))
+            if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken).ConfigureAwait(false))
             {
-                Console.Error.WriteLine("Nothing was changed. Add --execute to continue every partition at its next available record.");
-                return;
+                await CopyStatus.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
+                Console.Error.WriteLine($"{source} continues {(report.Instances > 0 ? "within a few seconds" : "when the mirror starts")}");
             }
-
-            await CopyStatus.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
-            Console.Error.WriteLine($"The topic continues {(report.Instances > 0 ? "within a few seconds" : "when the mirror starts")}.");
         }, ClientKinds.Producer);
     }
 }
