@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Client.Administering.Mirroring;
 
@@ -50,6 +51,9 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
         var topics = (await local.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(topic => topic.Name);
         var settings = (await _local.FindTopicsAsync([.. topics.Values], cancellationToken).ConfigureAwait(false))
             .ToDictionary(topic => topic.Name, topic => topic.Settings);
+        var schedules = await FindSchedulesAsync(promoted.Select(topic => topic.Name).Where(topics.ContainsKey), cancellationToken)
+            .ConfigureAwait(false);
+        promoted.RemoveAll(topic => schedules.Contains(topic.Name));
         var (pending, others, hasBegun) = (new List<FailbackTopic>(), new List<string>(), false);
         foreach (var topic in problems.Count == 0 ? promoted : [])
         {
@@ -71,11 +75,13 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
             }
         }
 
-        var keys = await InheritKeysAsync(existing, promoted, cancellationToken).ConfigureAwait(false);
+        var keys = await InheritKeysAsync(existing, cancellationToken).ConfigureAwait(false);
+        keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], promoted.Select(topic => topic.Name));
+        keys[MirrorKeys.Exclude] = Cover(keys[MirrorKeys.Exclude], schedules);
         var isExcluded = createMatcher(keys[MirrorKeys.Exclude] ?? "");
         problems.AddRange(promoted.Where(topic => isExcluded(topic.Name))
             .Select(topic => $"the mirror excludes topic {topic.Name}; change {MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude)}"));
-        return new FailbackPlan(source.ClusterId, keys.Concat(connection).ToDictionary(), pending, others, hasBegun, problems);
+        return new FailbackPlan(source.ClusterId, keys.Concat(connection).ToDictionary(), pending, others, schedules, hasBegun, problems);
     }
 
     private static string? FindProblem(TopicInfo local, MirrorTopicSettings? own, MirrorTopic promoted, bool follows) =>
@@ -95,6 +101,15 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
         var offsets = await find(partitions).ConfigureAwait(false);
         return Array.ConvertAll(partitions, partition => offsets.GetValueOrDefault(partition, long.MaxValue));
     }
+
+    private async Task<List<string>> FindSchedulesAsync(IEnumerable<string> topics, CancellationToken token) => topics.Any()
+        ?
+        [
+            .. from each in await local.Configs.GetTopicValuesAsync(topics, [ScheduleSettings.TargetKey], token).ConfigureAwait(false)
+               where each.Value is [_, ..]
+               select each.Key.Topic,
+        ]
+        : [];
 
     private async Task<FailbackTopic> MeasureAsync(TopicInfo topic, MirrorTopic promoted, CancellationToken token)
     {
@@ -133,8 +148,7 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
     }
 
     // The original patterns also cover the topics that were created during the outage. A mirror of this cluster keeps its own patterns.
-    private async Task<Dictionary<string, string?>> InheritKeysAsync(
-        MirrorDefinition? existing, List<MirrorTopic> promoted, CancellationToken cancellationToken)
+    private async Task<Dictionary<string, string?>> InheritKeysAsync(MirrorDefinition? existing, CancellationToken cancellationToken)
     {
         var original = existing;
         try
@@ -146,10 +160,14 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
             // A mirror's principal needs no permission on the cluster.
         }
 
-        var keys = InheritedKeys.ToDictionary(key => key, key => original?.Find(key));
-        var isCovered = createMatcher(keys[MirrorKeys.Topics] ?? "");
-        keys[MirrorKeys.Topics] = string.Join(',', promoted.Where(topic => !isCovered(topic.Name))
-            .Select(topic => topic.Name.Replace(".", @"\.", StringComparison.Ordinal)).Prepend(keys[MirrorKeys.Topics]).OfType<string>());
-        return keys;
+        return InheritedKeys.ToDictionary(key => key, key => original?.Find(key));
+    }
+
+    // Returns a list of patterns that also matches these topics, or null if it is empty.
+    private string? Cover(string? patterns, IEnumerable<string> topics)
+    {
+        var isCovered = createMatcher(patterns ?? "");
+        var added = topics.Where(topic => !isCovered(topic)).Select(topic => topic.Replace(".", @"\.", StringComparison.Ordinal));
+        return string.Join(',', added.Prepend(patterns).OfType<string>()) is [_, ..] list ? list : null;
     }
 }

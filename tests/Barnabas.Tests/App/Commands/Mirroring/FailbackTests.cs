@@ -83,7 +83,8 @@ public sealed class FailbackTests : MirroredClusters
     public async Task Failback_of_the_last_drill_is_rejected_although_both_promotions_have_the_same_offsets()
     {
         await MirrorAsync();
-        await West.AssertAsync("mirror promote dr --force --execute", "the source still responds");
+        await West.ExpectAsync("mirror promote dr --force", "the source still responds");
+        await West.AssertAsync("mirror promote dr --force --execute");
         await East.AssertAsync(Failback, "saved 0 records");
         await East.AssertAsync("mirror promote dr --force --execute");
         await East.WriteAsync("orders", "c");
@@ -91,6 +92,17 @@ public sealed class FailbackTests : MirroredClusters
         await East.AssertAsync(Failback.Replace("tail", "again"), "has already returned to this cluster", code: 1);
         await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
         await West.WaitForEndAsync("orders", 3);
+    }
+
+    [Fact]
+    public async Task Schedule_topic_is_kept_and_does_not_block_the_other_topics()
+    {
+        await East.AssertAsync("topic create orders.later -p 2 -c barnabas.schedule.target=orders");
+        await MirrorAsync("orders.*");
+        await West.AssertAsync("mirror promote dr --force --execute");
+
+        await East.AssertAsync(Failback, "keep unchanged, because a schedule topic");
+        await East.AssertAsync("mirror promote dr --idle-seconds 0 --execute", "promoted 1 topic");
     }
 
     [Fact]
