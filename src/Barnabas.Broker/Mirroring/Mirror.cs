@@ -54,8 +54,12 @@ internal sealed class Mirror
     }
 
     /// <summary>Returns the mirror's status without its partitions.</summary>
-    public DescribeStatisticsResponse.Mirror Describe() =>
-        _synchronizer?.Describe() ?? new DescribeStatisticsResponse.Mirror { Name = _config.Name, SyncAgeMs = -1 };
+    public DescribeStatisticsResponse.Mirror Describe()
+    {
+        var status = _synchronizer?.Describe() ?? new DescribeStatisticsResponse.Mirror { Name = _config.Name, SyncAgeMs = -1 };
+        status.IsPaused = _config.IsPaused;
+        return status;
+    }
 
     public void Close()
     {

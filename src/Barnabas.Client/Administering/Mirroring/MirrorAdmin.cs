@@ -127,11 +127,11 @@ internal sealed class MirrorAdmin(Admin admin)
 
     /// <summary>Waits until the leaders accept records for promoted topics. Producers do not retry the error of a mirror topic.</summary>
     public Task WaitUntilWritableAsync(string name, IReadOnlySet<Uuid> topics, CancellationToken cancellationToken) =>
-        WaitForLeadersAsync(name, partition => !topics.Contains(partition.TopicId), cancellationToken);
+        WaitForReportsAsync(name, report => !report.Partitions.Exists(each => topics.Contains(each.TopicId)), cancellationToken);
 
     /// <summary>Waits until the leaders have stopped fetching.</summary>
     public Task WaitUntilStoppedAsync(string name, CancellationToken cancellationToken) =>
-        WaitForLeadersAsync(name, partition => partition.IsSettled, cancellationToken);
+        WaitForReportsAsync(name, report => report.IsPaused, cancellationToken);
 
     /// <summary>Returns why this cluster cannot have mirror topics, or null if it can.</summary>
     public async Task<string?> FindUnsupportedAsync(CancellationToken cancellationToken)
@@ -205,14 +205,14 @@ internal sealed class MirrorAdmin(Admin admin)
         };
     }
 
-    private Task WaitForLeadersAsync(
-        string name, Func<DescribeStatisticsResponse.Mirrored, bool> condition, CancellationToken cancellationToken) => WaitForBrokersAsync(
+    private Task WaitForReportsAsync(
+        string name, Func<DescribeStatisticsResponse.Mirror, bool> condition, CancellationToken cancellationToken) => WaitForBrokersAsync(
         async (broker, token) =>
         {
             var response = await admin.Calls.SendAsync<DescribeStatisticsResponse>(
                 new RequestTarget.Node(broker), CreateRequest(name), each => each.ErrorCode, admin.Calls.Begin(token))
                 .ConfigureAwait(false);
-            return response.Mirrors.SelectMany(mirror => mirror.Partitions).All(condition);
+            return response.Mirrors.All(condition);
         },
         cancellationToken);
 

@@ -58,6 +58,7 @@ public sealed class MirrorCommandTests : MirroredClusters
         Assert.Equal(ErrorCode.PolicyViolation, rejected.Error);
 
         await West.AssertAsync("mirror pause dr");
+        Assert.True((await new MirrorAdmin(West.Admin).DescribeAsync("dr", default)).Synchronizer!.IsPaused);
         await East.WriteAsync("orders", "c");
         await West.AssertAsync("mirror status -o jsonl", "\"topic\":\"orders\",\"state\":\"paused\",\"lag\":null");
         await West.AssertAsync("mirror promote dr --execute", "the mirror is paused, so it may lack records", code: 1);
