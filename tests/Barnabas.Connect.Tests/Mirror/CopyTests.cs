@@ -77,7 +77,7 @@ public sealed class CopyTests
         await Task.WhenAll(new[] { "orders", "Orders", "pay.test", "other", "_capture.pay" }.Select(name => rig.East.CreateAsync(name)));
         var mirror = rig.Run(MirrorRig.GetSettings(rig.East, rig.West) with
         {
-            Prefix = "east.", Topics = new NameFilter("topics", "orders,.*pay.*", ".*test"),
+            Prefix = "east.", Topics = new NameFilter("topics", "orders,.*pay.*,ord*", ".*test"),
         });
         await mirror.UntilMirroring("orders");
         await rig.East.CreateAsync("payments");
@@ -85,6 +85,7 @@ public sealed class CopyTests
         await rig.East.Admin.Topics.SetPartitionCountAsync("orders", 3);
         await rig.East.WriteAsync("orders", ["a", "b"], partition: 2);
         await mirror.UntilCopied(3);
+        Assert.Single(mirror.Warnings, warning => warning.StartsWith("No topic of the source matches ord* yet", StringComparison.Ordinal));
         Assert.Equal(["east.orders", "east.payments"], await rig.West.ListAsync());
         Assert.Equal([(2, "a"), (2, "b")], (await rig.West.ReadAsync("east.orders")).Select(record => (record.Partition, record.Value!)));
     }

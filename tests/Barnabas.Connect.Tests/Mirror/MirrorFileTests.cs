@@ -53,6 +53,8 @@ public sealed class MirrorFileTests : IDisposable
     [InlineData("topics=*", "topics contains an invalid regular expression")]
     [InlineData("topics=orders payments", "orders payments cannot match a topic")]
     [InlineData("topics=a\ntopics.exclude='secret.*'", "line 5: topics.exclude: 'secret.*' cannot match a topic")]
+    [InlineData("topics=a\ngroups=.* # all", "line 5: groups: .* # all cannot match a group")]
+    [InlineData("topics=a\ngroups=\".*\"", "cannot match a group")]
     [InlineData("topic=orders", "did you mean topics?")]
     [InlineData("clusters=east, west", "this is a file for MirrorMaker 2")]
     [InlineData("topics=a\nsecurity.protocol=SSL", "did you mean source.security.protocol or target.security.protocol?")]

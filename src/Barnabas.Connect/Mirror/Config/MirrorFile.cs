@@ -75,12 +75,11 @@ internal static class MirrorFile
         }
 
         // Such a name matches nothing. An exclusion would silently copy what it is meant to hide.
-        foreach (var list in key == "topics" ? [key, $"{key}.exclude"] : Array.Empty<string>())
+        foreach (var list in new[] { key, $"{key}.exclude" })
         {
-            if (NamePattern.SplitList(values.Find(list)).FirstOrDefault(
-                text => text.AsSpan().ContainsAny(" \t\"'") || (!NamePattern.IsExpression(text) && !IsTopicName(text))) is { } name)
+            if (NamePattern.SplitList(values.Find(list)).FirstOrDefault(key == "topics" ? CannotMatchTopic : IsQuotedOrComment) is { } name)
             {
-                throw values.Invalid(list, $"{name} cannot match a topic; separate names with commas, without quotes or comments");
+                throw values.Invalid(list, $"{name} cannot match a {key[..^1]}; separate names with commas, without quotes or comments");
             }
         }
 
@@ -93,6 +92,13 @@ internal static class MirrorFile
         [not '_', ..] prefix when IsTopicName(prefix) => prefix,
         _ => throw values.Invalid("prefix", "write ASCII letters, digits, '.', '_' and '-', and do not start with '_'"),
     };
+
+    private static bool CannotMatchTopic(string text) =>
+        text.AsSpan().ContainsAny(" \t\"'#") || (!NamePattern.IsExpression(text) && !IsTopicName(text));
+
+    // A group ID can contain any character, so only the usual mistakes are rejected.
+    private static bool IsQuotedOrComment(string text) =>
+        text[0] is '"' or '\'' or '#' || text.Contains(" #", StringComparison.Ordinal) || text.Contains("\t#", StringComparison.Ordinal);
 
     private static bool IsTopicName(string text) => text.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-');
 }

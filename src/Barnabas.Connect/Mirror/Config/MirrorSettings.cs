@@ -47,6 +47,10 @@ internal sealed class NameFilter(string key, string? included, string? excluded 
 
     public bool IsMatch(string name) => _included.Any(each => each.IsMatch(name)) && !_excluded.Any(each => each.IsMatch(name));
 
+    /// <summary>Returns the entries of the first list that match none of these names.</summary>
+    public IEnumerable<string> FindUnmatched(IEnumerable<string> names) =>
+        _included.Where(each => !names.Any(each.IsMatch)).Select(each => each.Text);
+
     private static NamePattern[] Parse(string key, string? list) =>
         [.. NamePattern.SplitList(list).Select(text => new NamePattern(key, text, ignoresCase: false))];
 }

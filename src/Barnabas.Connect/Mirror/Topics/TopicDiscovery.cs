@@ -18,7 +18,7 @@ internal sealed class TopicDiscovery(
     // The topics that come from the target, and so are never copied back.
     private readonly HashSet<(string Name, Uuid Id)> _returning = [];
     private readonly HashSet<string> _acceptedRequests = [];
-    private bool _hasWarnedOfNoTopics;
+    private readonly HashSet<string> _unmatchedPatterns = [];
 
     /// <summary>Runs until it is cancelled. It retries the failures of both clusters.</summary>
     /// <exception cref="ConnectException">The settings name the wrong clusters.</exception>
@@ -144,10 +144,9 @@ internal sealed class TopicDiscovery(
             await state.ReadAllAsync(target, cancellationToken).At(ClusterCalls.Target);
         }
 
-        if (session.Topics.IsEmpty && !_hasWarnedOfNoTopics)
+        foreach (var pattern in pipeline.Settings.Topics.FindUnmatched(sources.Select(topic => topic.Name)).Where(_unmatchedPatterns.Add))
         {
-            _hasWarnedOfNoTopics = true;
-            pipeline.Log.Warning("No topic of the source matches the key topics yet. A pattern must match the whole name.");
+            pipeline.Log.Warning($"No topic of the source matches {pattern} yet. A pattern is a regular expression for a whole name.");
         }
     }
 
