@@ -8,7 +8,7 @@ namespace Barnabas.App.Start;
 /// </summary>
 internal static partial class MemoryLimit
 {
-    private const int MaxArenasOption = -8, ThreadStackBytes = 2 << 20;
+    private const int TrimThresholdOption = -1, MapThresholdOption = -3, MaxArenasOption = -8, ThreadStackBytes = 2 << 20;
 
     /// <summary>The lower of the container's limit and the address space limit, in bytes.</summary>
     public static long Bytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes);
@@ -39,6 +39,26 @@ internal static partial class MemoryLimit
         catch (Exception exception) when (exception is DllNotFoundException or EntryPointNotFoundException)
         {
             // musl has no arenas, and its stacks are small.
+        }
+    }
+
+    /// <summary>
+    /// Makes glibc return large buffers to the system, and share the other freed memory among threads. A process that streams buffers of
+    /// several megabytes between threads otherwise keeps about three times its live data resident.
+    /// </summary>
+    public static void ReduceFragmentation()
+    {
+        try
+        {
+            _ = SetMallocOption(MaxArenasOption, 1);
+            _ = SetMallocOption(MapThresholdOption, 2 << 20);
+
+            // A fixed mapping threshold also fixes this one, whose default would release and fault in the heap's top for each batch.
+            _ = SetMallocOption(TrimThresholdOption, 8 << 20);
+        }
+        catch (Exception exception) when (exception is DllNotFoundException or EntryPointNotFoundException)
+        {
+            // Only glibc has these options.
         }
     }
 

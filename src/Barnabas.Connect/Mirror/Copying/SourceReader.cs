@@ -29,7 +29,7 @@ internal abstract record SourceEvent(PartitionRun Run)
 internal sealed class SourceReader : IFetchListener, IAsyncDisposable
 {
     // One response is copied while the next is on its way. Half of this size per round trip bounds the throughput.
-    private const int BufferBytes = 32 << 20, PartitionBytes = 4 << 20;
+    private const int BufferBytes = 16 << 20, PartitionBytes = 4 << 20;
 
     private readonly Dictionary<TopicPartition, AssignedPartition> _assigned = [];
     private readonly ClientCore _client;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Connectors;
+using Barnabas.App.Start;
 using Barnabas.Connect;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Mirror.Config;
@@ -25,6 +26,7 @@ internal static class MirrorRunCommand
 
     private static async Task<int> RunAsync(MirrorSettings settings, CancellationToken cancellationToken)
     {
+        MemoryLimit.ReduceFragmentation();
         using var output = new ConnectorOutput(settings.Name);
         var pipeline = new MirrorPipeline(settings, new ConnectLog(output.Inform, output.Warn));
         var (source, target) = (settings.Source["bootstrap.servers"], settings.Target["bootstrap.servers"]);
