@@ -143,6 +143,35 @@ public sealed class CopyTests
     }
 
     [Fact]
+    public async Task Records_are_not_committed_without_their_position()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["1"]);
+
+        // Only records cause a commit, so the first write that fails is a position.
+        rig.Limits = rig.Limits with { IdleIntervalMs = int.MaxValue, StatusIntervalMs = int.MaxValue };
+        var mirror = rig.Run();
+        await mirror.UntilCopied(1);
+        await rig.West.ConfigureAsync("_mirror.dr", "max.message.bytes", "10");
+        await UntilStateTopicAccepts(false);
+        await rig.East.WriteAsync("orders", ["2"]);
+        Assert.Contains("max.message.bytes", await mirror.UntilExited());
+
+        await rig.West.ConfigureAsync("_mirror.dr", "max.message.bytes", "1000000");
+        await UntilStateTopicAccepts(true);
+        await rig.CopyAsync(1);
+        Assert.Equal("1 2", await rig.West.ReadTextAsync("orders"));
+
+        Task UntilStateTopicAccepts(bool expected)
+        {
+            var accepts = !expected;
+            return Polling.Until(
+                () => accepts == expected,
+                async () => accepts = await Record.ExceptionAsync(() => rig.West.WriteAsync("_mirror.dr", ["probe"])) is null);
+        }
+    }
+
+    [Fact]
     public async Task Status_reports_an_unreachable_source_and_a_growing_time_behind()
     {
         await using var rig = await MirrorRig.StartAsync();
