@@ -45,6 +45,9 @@ public sealed class LogView
     /// <summary>The base offset of the first segment, which can be below <see cref="LogStartOffset"/>.</summary>
     public long FirstSegmentOffset => Segments[0].BaseOffset;
 
+    /// <summary>The base offset of the active segment.</summary>
+    public long ActiveSegmentOffset => Segments[^1].BaseOffset;
+
     /// <summary>The first offset that may be read.</summary>
     public long LogStartOffset { get; }
 

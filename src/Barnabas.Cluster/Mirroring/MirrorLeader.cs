@@ -36,6 +36,14 @@ public sealed class MirrorLeader
     /// <summary>Whether the log still has records that a failback removes.</summary>
     internal bool MustTruncate => Settings is { State: MirrorState.Truncating } settings && Log.LogEndOffset > settings.GetEnd(Index);
 
+    /// <summary>
+    /// The offset from which no record can have replaced an earlier one, or -1. The cleaner records its progress only after a whole run, so
+    /// every sealed segment of a compacted topic counts.
+    /// </summary>
+    internal long CleanedOffset => Math.Max(
+        _replica.View.FirstDirtyOffset,
+        _replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) ? _replica.View.ActiveSegmentOffset : -1);
+
     private MirrorTopicSettings? Settings => _replica.State.Config.Mirror;
 
     private PartitionLog Log => _replica.Log;
@@ -63,10 +71,10 @@ public sealed class MirrorLeader
             LogStartOffset = view.LogStartOffset,
             LogEndOffset = view.LogEndOffset,
             HighWatermark = view.HighWatermark,
-            CleanedOffset = view.FirstDirtyOffset,
+            CleanedOffset = CleanedOffset,
             IsSettled = IsSettled(settings),
             SourceEndOffset = progress.SourceEndOffset,
-            SourceAgeMs = GetAgeMs(progress.ResponseUs),
+            SourceAgeMs = GetAgeMs(progress.CurrentUs),
             SourceUnchangedMs = progress.ResponseUs < 0 ? -1 : Math.Max(0, progress.ResponseUs - progress.ChangedUs) / 1000,
             Lag = progress.GetLag(view),
             BehindMs = progress.GetBehindMs(view, loop.NowUs, loop.NowWallMs),
@@ -77,9 +85,15 @@ public sealed class MirrorLeader
                     new DescribeStatisticsResponse.Open { ProducerId = open.ProducerId, FirstOffset = open.TransactionFirstOffset }),
             ],
             IsFailed = progress.Failure is not null,
-            Error = progress.Failure ?? progress.Error ?? "",
+            Error = progress.Failure ?? progress.Error ?? (IsSettled(settings) ? null : FindWriteObstacle()) ?? "",
         };
     }
+
+    /// <summary>Returns why the leader cannot commit batches now, or null. Thread-safe.</summary>
+    public string? FindWriteObstacle() =>
+        !_replica.State.HasMinIsr ? $"partition {Index} has fewer in-sync replicas than min.insync.replicas"
+        : !_replica.Shard.Health.FreeSpace.IsAvailable ? $"the disk of partition {Index} is full"
+        : null;
 
     /// <summary>Handles a new partition state or configuration.</summary>
     internal void OnStateChanged(ReplicaState before)
@@ -147,17 +161,17 @@ public sealed class MirrorLeader
         return _replica.CheckLeader(-1);
     }
 
+    // Below min.insync.replicas, an eligible leader outside the ISR may have a longer log, which it would keep if it were elected.
     private bool IsSettled(MirrorTopicSettings settings) => _replica.IsReplicated && settings.State switch
     {
         MirrorState.Mirroring => false,
-
-        // An eligible leader outside the ISR may still have the truncated records.
+        MirrorState.Promoting => _replica.State.HasMinIsr,
         MirrorState.Truncating => Log.LogEndOffset == settings.GetEnd(Index) && _replica.State.HasMinIsr && _progress.Failure is null,
         _ => true,
     };
 
     private IEnumerable<ProducerDescription> FindOpenTransactions() =>
-        _replica.View is var view && view.LastStableOffset == view.LogEndOffset
+        _replica.View is var view && view.LastStableOffset == view.LogEndOffset && view.LogStartOffset < view.LogEndOffset
             ? []
             : Log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0);
 
@@ -266,7 +280,7 @@ public sealed class MirrorLeader
         var view = _replica.View;
         return view.LogEndOffset < end ? $"its log ends at {view.LogEndOffset}"
             : view.LogStartOffset > end ? $"its log starts at {view.LogStartOffset}"
-            : view.FirstDirtyOffset > end ? $"its log is compacted up to {view.FirstDirtyOffset}"
+            : CleanedOffset > end ? $"its log may be compacted up to {CleanedOffset}"
             : BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end ? "that offset is inside a batch"
             : null;
     }

@@ -11,7 +11,7 @@ public sealed class MirrorProgress
     /// <summary>A healthy source responds at least twice a second.</summary>
     private const long MaxCurrentAgeUs = 1_500_000;
 
-    private long _sourceEnd = -1, _responseUs = -1, _changedUs = -1, _caughtUpUs = -1, _lastTimestampMs = -1, _bytes;
+    private long _sourceEnd = -1, _responseUs = -1, _confirmedUs = -1, _changedUs = -1, _caughtUpUs = -1, _lastTimestampMs = -1, _bytes;
     private volatile string? _error, _failure;
 
     /// <summary>The source's high watermark in its last response.</summary>
@@ -19,6 +19,9 @@ public sealed class MirrorProgress
 
     /// <summary>The time of the last response.</summary>
     public long ResponseUs => Volatile.Read(ref _responseUs);
+
+    /// <summary>The time until which <see cref="SourceEndOffset"/> is known to be that of the source's current leader.</summary>
+    public long CurrentUs => Math.Min(ResponseUs, Volatile.Read(ref _confirmedUs));
 
     /// <summary>The time of the first response with <see cref="SourceEndOffset"/>.</summary>
     public long ChangedUs => Volatile.Read(ref _changedUs);
@@ -48,6 +51,9 @@ public sealed class MirrorProgress
         Volatile.Write(ref _caughtUpUs, logEnd >= sourceEnd ? nowUs : _caughtUpUs);
         _error = null;
     }
+
+    /// <summary>Records that another broker of the source has confirmed the leader, in response to a request at that time.</summary>
+    public void OnLeaderConfirmed(long timeUs) => Volatile.Write(ref _confirmedUs, Math.Max(_confirmedUs, timeUs));
 
     /// <summary>Records appended batches, and the timestamp of the last in wall-clock milliseconds.</summary>
     public void OnAppended(int bytes, long timestampMs)

@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Cluster.Replication;
 
@@ -71,7 +72,8 @@ internal sealed class FollowerAppender(Replica replica)
         var leaderStartOffset = response.LogStartOffset;
 
         // A failback truncates committed records, for which this replica's cleaner may already have removed earlier ones.
-        var isCleanedBeyondEnd = replica.State.Config.Mirror is not null && view.FirstDirtyOffset > end;
+        var isCleanedBeyondEnd = replica.Mirror?.CleanedOffset > end && (Math.Max(view.HighWatermark, view.FirstDirtyOffset) > end
+            || replica.State.Config.Mirror?.State == MirrorState.Truncating);
         return Change(response, log =>
         {
             if (end <= leaderStartOffset || isCleanedBeyondEnd)

@@ -169,4 +169,13 @@ internal enum Invariant
 
     /// <summary>Every record that a share group has archived without accepting it is in the dead-letter topic.</summary>
     DeadLetterWritten,
+
+    /// <summary>A mirror topic has the source's committed batches, except for their leader epochs, and never fails without cause.</summary>
+    MirrorIdentical,
+
+    /// <summary>A planned promotion keeps every record and every committed offset of the source.</summary>
+    PromotionComplete,
+
+    /// <summary>No replica of a promoted topic remembers a producer of the source.</summary>
+    SourceProducersForgotten,
 }

@@ -38,7 +38,7 @@ internal static class ClusterCertificate
         var names = new SubjectAlternativeNameBuilder();
         for (var id = 1; id <= MaxHosts; id++)
         {
-            names.AddDnsName(ClusterHost.GetHostName(id));
+            names.AddDnsName(WholeClusterWorld.GetHostName("", id));
         }
 
         request.CertificateExtensions.Add(names.Build());

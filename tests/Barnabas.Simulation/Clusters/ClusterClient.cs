@@ -27,7 +27,7 @@ internal abstract class ClusterClient
     {
         (World, _shared, Random) = (world, shared, random);
         _connections = [.. Enumerable.Range(1, world.Size).Select(id => new PeerConnection(
-            shared, new HostAndPort(ClusterHost.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)))];
+            shared, new HostAndPort(world.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)))];
         _nextRequestTimer = new LoopTimer(shared.Loop, SendNext);
     }
 

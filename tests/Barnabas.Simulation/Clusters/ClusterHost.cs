@@ -49,7 +49,7 @@ internal sealed class ClusterHost
         Disk = new SimDisk(Clock, world.Random.Split());
         WholeClusterBugs.Prepare(world.Bug, Disk);
         Wire = new SimTransport(world.Clock, world.Events, world.Random.Split()) { Peers = world.Network };
-        world.Network.Join(GetHostName(id), Wire);
+        world.Network.Join(world.GetHostName(id), Wire);
         Loops = new SimLoops(Clock, world.Random.Split(), world.Trace);
         var host = new SimEnvironment
         {
@@ -86,7 +86,8 @@ internal sealed class ClusterHost
     /// <summary>The node, or null while no process runs.</summary>
     public SimNode? Node { get; private set; }
 
-    public static string GetHostName(int id) => $"n{id}";
+    /// <summary>Checks the invariants of this host's cluster after a step that may have changed the host.</summary>
+    public void Verify() => _world.Checker.Verify(this);
 
     /// <summary>Starts a process on the existing disk contents.</summary>
     public void Start()
@@ -192,12 +193,12 @@ internal sealed class ClusterHost
                 KeyValuePair.Create("log.dirs", SimEnvironment.DataPath),
                 KeyValuePair.Create("barnabas.log.recovery.background", id % 2 == 0 ? "on" : "off"),
                 KeyValuePair.Create("listeners", FormatListeners(id, world, _ => "127.0.0.1")),
-                KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, GetHostName)),
+                KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, world.GetHostName)),
                 kind == ClusterKind.DynamicQuorum
                     ? KeyValuePair.Create(
-                        "controller.quorum.bootstrap.servers", string.Join(',', controllers.Select(id => $"{GetHostName(id)}:9093")))
+                        "controller.quorum.bootstrap.servers", string.Join(',', controllers.Select(id => $"{world.GetHostName(id)}:9093")))
                     : KeyValuePair.Create(
-                        "controller.quorum.voters", string.Join(',', controllers.Select(id => $"{id}@{GetHostName(id)}:9093"))),
+                        "controller.quorum.voters", string.Join(',', controllers.Select(id => $"{id}@{world.GetHostName(id)}:9093"))),
                 KeyValuePair.Create("controller.quorum.auto.join.enable", kind == ClusterKind.DynamicQuorum ? "true" : "false"),
                 KeyValuePair.Create("broker.session.timeout.ms", SessionMs.ToString(CultureInfo.InvariantCulture)),
                 KeyValuePair.Create("broker.heartbeat.interval.ms", "200"),

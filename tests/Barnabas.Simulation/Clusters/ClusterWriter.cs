@@ -58,7 +58,7 @@ internal sealed class ClusterWriter(WholeClusterWorld world, int partition, Peer
         if (IsDone)
         {
             _values = [.. Enumerable.Range(0, 1 + Random.Next(4))
-                .Select(i => $"{partition}-{_sequence + i}-{new string('x', Random.Next(120))}")];
+                .Select(i => $"{World.Prefix}{partition}-{_sequence + i}-{new string('x', Random.Next(120))}")];
         }
 
         var batch = CreateBatch(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence }, _values);

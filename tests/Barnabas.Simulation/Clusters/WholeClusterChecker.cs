@@ -26,6 +26,9 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     public CommittedLogModel[] Histories { get; } =
         [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
 
+    /// <summary>Whether a failback may remove committed records of the topic, which is then no longer checked here.</summary>
+    public bool IsTopicTruncated { get; set; }
+
     /// <summary>The node that leads the latest epoch of the only offsets partition, or 0.</summary>
     public int GroupCoordinator { get; private set; }
 
@@ -69,6 +72,11 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         if (view.LogEndOffset < before?.LogEndOffset)
         {
             world.Log($"node {node} truncates {partition} from {Describe(before)} to {Describe(view)}");
+        }
+
+        if (IsTopicTruncated && partition.Topic == WholeClusterWorld.Topic)
+        {
+            return;
         }
 
         var from = before?.HighWatermark ?? 0;

@@ -51,7 +51,6 @@ internal sealed class WholeClusterWorld
     private const int Rounds = 2;
     private const long SecondUs = 1_000_000, BusyMs = 150;
     private readonly ClusterHost[] _hosts;
-    private readonly SimLoops[] _processes;
     private readonly SimLoops _clientLoops;
     private readonly SimTransport _clientWire;
     private readonly PeerConnectionPool _connections;
@@ -61,6 +60,8 @@ internal sealed class WholeClusterWorld
     private readonly ClusterMember[] _members;
     private readonly CommittedOffsets _offsets = new("readers");
     private readonly ClusterFaultInjector _faultInjector;
+    private ClusterHost[] _allHosts;
+    private SimLoops[] _processes;
     private long _busyUntilUs;
 
     /// <summary>Creates a cluster that has not started yet.</summary>
@@ -70,19 +71,24 @@ internal sealed class WholeClusterWorld
     /// <param name="maxLagMs">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
     /// <param name="bug">The bug to plant.</param>
     /// <param name="settings">Additional broker settings.</param>
+    /// <param name="neighbor">Another cluster, with which this one shares its time and network. A step of either runs both.</param>
     public WholeClusterWorld(
         ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000,
-        WholeClusterBug bug = WholeClusterBug.None, IReadOnlyDictionary<string, string>? settings = null)
+        WholeClusterBug bug = WholeClusterBug.None, IReadOnlyDictionary<string, string>? settings = null,
+        WholeClusterWorld? neighbor = null)
     {
+        (Clock, Network, Trace, Faults) =
+            neighbor is null ? (new(), new(), new(), new()) : (neighbor.Clock, neighbor.Network, neighbor.Trace, neighbor.Faults);
+        Prefix = neighbor is null ? "" : "west-";
         Settings = new Dictionary<string, string>([.. SimJournal.GetSettings(SimJournal.IsOn(seed)), .. settings?.ToArray() ?? []]);
         (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
-        Events = new SimEvents(Clock);
+        Events = neighbor?.Events ?? new SimEvents(Clock);
         IsElrEnabled = Random.Chance(0.5);
         _hosts =
             [.. Enumerable.Range(1, kind == ClusterKind.DedicatedControllers ? 2 * Size : Size).Select(id => new ClusterHost(this, id))];
         _clientWire = new SimTransport(Clock, Events, Random.Split()) { Peers = Network };
-        Network.Join("client", _clientWire);
+        Network.Join($"{Prefix}client", _clientWire);
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
         _connections =
             new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
@@ -106,8 +112,16 @@ internal sealed class WholeClusterWorld
 
         // Each partition has one writer, which has a batch in flight unless it is done.
         Checker = new WholeClusterChecker(this, partition => !_writers[partition].IsDone);
-        _processes = [.. _hosts.Select(host => host.Loops), _clientLoops];
+        _allHosts = [.. neighbor?._hosts ?? [], .. _hosts];
+        _processes = [.. _allHosts.Select(host => host.Loops), .. neighbor is null ? [] : new[] { neighbor._clientLoops }, _clientLoops];
+        if (neighbor is not null)
+        {
+            (neighbor._allHosts, neighbor._processes) = (_allHosts, _processes);
+        }
     }
+
+    /// <summary>Distinguishes the host names, records and trace lines of a second cluster. Empty for the first.</summary>
+    public string Prefix { get; }
 
     public ClusterKind Kind { get; }
 
@@ -162,15 +176,15 @@ internal sealed class WholeClusterWorld
     /// <summary>The acks setting of the writers.</summary>
     public short Acks { get; private set; } = -1;
 
-    public SimClock Clock { get; } = new();
+    public SimClock Clock { get; }
 
     public SimEvents Events { get; }
 
-    public SimNetwork Network { get; } = new();
+    public SimNetwork Network { get; }
 
     public Randomness Random { get; }
 
-    public Trace Trace { get; } = new();
+    public Trace Trace { get; }
 
     /// <summary>False when clients only finish their current operations.</summary>
     public bool IsWriting { get; set; } = true;
@@ -193,7 +207,7 @@ internal sealed class WholeClusterWorld
     /// <summary>The number of acknowledged offset commits.</summary>
     public int CommitCount => _offsets.CommitCount;
 
-    public FaultCounts Faults { get; } = new();
+    public FaultCounts Faults { get; }
 
     public long Steps { get; private set; }
 
@@ -314,7 +328,11 @@ internal sealed class WholeClusterWorld
         }
     }
 
-    public void Log(string line) => Trace.Log(Clock.MonotonicUs, line);
+    public void Log(string line) => Trace.Log(Clock.MonotonicUs, Prefix + line);
+
+    public static string GetHostName(string prefix, int id) => $"{prefix}n{id}";
+
+    public string GetHostName(int id) => GetHostName(Prefix, id);
 
     public void RunUntil(Func<bool> condition, string description)
     {
@@ -348,7 +366,7 @@ internal sealed class WholeClusterWorld
     public void Send<TResponse>(IMessage request, int node, int port, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse>
     {
-        var link = new PeerConnection(_connections, new HostAndPort(ClusterHost.GetHostName(node), port));
+        var link = new PeerConnection(_connections, new HostAndPort(GetHostName(node), port));
         _connections.Loop.Post(new ActionTask(() => link.Send(new PeerCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
     }
 
@@ -404,6 +422,12 @@ internal sealed class WholeClusterWorld
             Topics = [new() { Name = Topic, NumPartitions = Partitions, ReplicationFactor = (short)Size }],
         };
         SendAndWait<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
+        AwaitTopic();
+    }
+
+    /// <summary>Waits until all nodes have the topic.</summary>
+    public void AwaitTopic()
+    {
         RunUntil(AreInSync, "all nodes have the topic");
         TopicId = _hosts[0].Node!.Image.Topics.Find(Topic)!.Id;
     }
@@ -536,7 +560,8 @@ internal sealed class WholeClusterWorld
             && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty))
         && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length)));
 
-    private bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
+    /// <summary>Whether all replicas of the topic have the same end, and no transaction is open.</summary>
+    public bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
         GetReplicas(partition).ToList() is var replicas && replicas.Count == Size
         && replicas.TrueForAll(
             r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset));
@@ -570,15 +595,15 @@ internal sealed class WholeClusterWorld
         if (picked == _processes.Length)
         {
             Events.RunOne();
-            Array.ForEach(_hosts, Checker.Verify);
+            Array.ForEach(_allHosts, host => host.Verify());
             return;
         }
 
         // A turn changes only its own host.
         _processes[picked].RunOne(_ => { });
-        if (picked < _hosts.Length)
+        if (picked < _allHosts.Length)
         {
-            Checker.Verify(_hosts[picked]);
+            _allHosts[picked].Verify();
         }
     }
 }

@@ -24,4 +24,7 @@ internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? La
         var hasOldFormat = RecordBatchHeader.TryReadSize(bytes[batches.Length..], out _, out var magic) && magic is 0 or 1;
         return batches with { HasOldFormat = hasOldFormat };
     }
+
+    /// <summary>Returns whether a batch only occupies its offsets. The cleaner may have removed its producer ID too.</summary>
+    public static bool IsPlaceholder(in RecordBatchHeader header) => header is { RecordCount: 0, HasProducerId: false };
 }

@@ -20,14 +20,15 @@ internal sealed record MirrorAssignment(Replica Replica, int LeaderEpoch, Uuid S
 /// <param name="config">The mirror's initial settings.</param>
 internal sealed class MirrorFetchers(SourceCluster source, Loop background, MirrorConfig config)
 {
-    private const long MaxBurstUs = 500_000, MaxDebtUs = 3_600_000_000;
+    private const long MaxBurstUs = 500_000, MaxDebtUs = 3_600_000_000, MaxLeaderCheckMs = 1_000;
 
     /// <summary>A round trip of 100 ms must carry 10 MB. The maximum leaves space for headers in a pooled buffer of 16 MiB.</summary>
     private const int MaxResponseBytes = 15 << 20, MinResponseBytes = 64 << 10;
 
     private readonly Dictionary<MirrorAssignment, MirroredPartition> _partitions = [];
     private readonly List<MirrorFetcher> _fetchers = [];
-    private readonly SourceRotation _rotation = new();
+    private readonly SourceRotation _lookupRotation = new(), _checkRotation = new();
+    private LoopTimer? _checkTimer;
     private List<MirroredPartition> _unplaced = [];
     private bool _isLookingUp;
     private int _responseBytes = MaxResponseBytes;
@@ -98,7 +99,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     private void LookUp()
     {
         (var partitions, _unplaced) = (_unplaced, []);
-        source.GetMetadata(partitions.Select(partition => partition.Topic).Distinct(), _rotation, Loop, (metadata, _, error) =>
+        RequestMetadata(partitions, _lookupRotation, (metadata, error) =>
         {
             var topics = metadata?.Topics.ToLookup(topic => topic.Name);
             foreach (var partition in partitions.Where(partition => !partition.IsStopped))
@@ -115,6 +116,42 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
             if (_isLookingUp)
             {
                 LookUp();
+            }
+        });
+    }
+
+    // A leader that is cut off from its cluster keeps responding, so its successor's records would look like an idle source. A check does
+    // not wait for the previous one, which may have gone to a broker that hangs.
+    private void CheckLeaders()
+    {
+        if (_fetchers.Count > 0)
+        {
+            RequestMetadata([.. _partitions.Values], _checkRotation, static (_, _) => { });
+            ScheduleLeaderCheck();
+        }
+    }
+
+    private void ScheduleLeaderCheck()
+    {
+        if (!(_checkTimer ??= new LoopTimer(Loop, CheckLeaders)).IsSet)
+        {
+            _checkTimer.Set(Math.Min(Config.SyncIntervalMs, MaxLeaderCheckMs));
+        }
+    }
+
+    /// <summary>Passes the metadata or the error to <paramref name="done"/>, and then checks the partitions' leaders against it.</summary>
+    private void RequestMetadata(List<MirroredPartition> partitions, SourceRotation rotation, Action<MetadataResponse?, string?> done)
+    {
+        var requestedUs = Loop.NowUs;
+        source.GetMetadata(partitions.Select(partition => partition.Topic).Distinct(), rotation, Loop, (metadata, address, error) =>
+        {
+            done(metadata, error);
+            var epochs = (metadata?.Topics ?? [])
+                .SelectMany(topic => topic.Partitions, (topic, state) => (Key: (topic.TopicId, state.PartitionIndex), state.LeaderEpoch))
+                .DistinctBy(found => found.Key).ToDictionary();
+            foreach (var partition in partitions.Where(partition => epochs.ContainsKey(partition.Key)))
+            {
+                partition.CheckLeader(epochs[partition.Key], metadata!.Brokers.Count > 1 ? address : null, requestedUs);
             }
         });
     }
@@ -144,6 +181,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
         {
             existing.Add(new MirrorFetcher(address, this));
             _fetchers.Add(existing[^1]);
+            ScheduleLeaderCheck();
         }
 
         partition.Join(existing.MinBy(fetcher => fetcher.PartitionCount)!, state.LeaderEpoch);

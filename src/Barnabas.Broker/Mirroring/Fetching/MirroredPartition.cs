@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -86,6 +87,12 @@ internal sealed class MirroredPartition
             return;
         }
 
+        if (_replica.Mirror.FindWriteObstacle() is { } obstacle)
+        {
+            Retry(obstacle);
+            return;
+        }
+
         _owner.Background.Post(new ActionTask(() =>
         {
             var end = _replica.View.LogEndOffset;
@@ -98,8 +105,8 @@ internal sealed class MirroredPartition
                 }
                 else if (!IsStopped)
                 {
-                    // An empty batch without a producer proves nothing, and may exist only in this cluster.
-                    _last = last is { RecordCount: 0, HasProducerId: false } ? null : last;
+                    // A placeholder proves nothing, and may exist only in this cluster.
+                    _last = last is { } header && FetchedBatches.IsPlaceholder(header) ? null : last;
                     (_lastEpoch, _end, _offset, _sourceEnd) = (end == _end ? _lastEpoch : -1, end, _last is null ? end : end - 1, -1);
                     _owner.Place(this);
                 }
@@ -115,6 +122,23 @@ internal sealed class MirroredPartition
     {
         (_fetcher, _leaderEpoch, _isBusy, _sourceStart) = (fetcher, leaderEpoch, false, 0);
         fetcher.Add(this);
+    }
+
+    /// <summary>Compares the leader that this partition fetches from with the metadata of the source.</summary>
+    /// <param name="leaderEpoch">The leader epoch in the metadata.</param>
+    /// <param name="witness">The broker that sent the metadata, or null if it is the only broker.</param>
+    /// <param name="requestedUs">When the metadata was requested.</param>
+    public void CheckLeader(int leaderEpoch, HostAndPort? witness, long requestedUs)
+    {
+        if (_fetcher is not null && leaderEpoch > _leaderEpoch)
+        {
+            _leaderEpoch = leaderEpoch;
+            Retry(null);
+        }
+        else if (_fetcher is not null && leaderEpoch == _leaderEpoch && witness != _fetcher.Address)
+        {
+            Progress.OnLeaderConfirmed(requestedUs);
+        }
     }
 
     /// <summary>Leaves the fetcher, and starts again after a backoff.</summary>
@@ -176,7 +200,8 @@ internal sealed class MirroredPartition
         }
 
         var isAbsent = first.BaseOffset >= _end;
-        if (isAbsent ? !IsCompacted : !MirrorBatches.AreSame(_last!.Value, first))
+        var isCleaned = isAbsent || (FetchedBatches.IsPlaceholder(first) && first.NextOffset == _end);
+        if (!(isCleaned && IsCompacted) && !MirrorBatches.AreSame(_last!.Value, first))
         {
             OnDiverged(_last!.Value.BaseOffset);
             return -1;
@@ -241,13 +266,9 @@ internal sealed class MirroredPartition
         }
         else if (_fetcher is not null)
         {
-            Retry(_task.Error switch
-            {
-                ErrorCode.NotEnoughReplicas => $"partition {Key.Partition} has fewer in-sync replicas than min.insync.replicas",
-                ErrorCode.KafkaStorageError => $"the disk of partition {Key.Partition} is full or has failed",
-                ErrorCode.CorruptMessage => $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}",
-                _ => null,
-            });
+            Retry(_task.Error == ErrorCode.CorruptMessage
+                ? $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}"
+                : _replica.Mirror!.FindWriteObstacle());
         }
 
         fetcher.OnAppendDone();

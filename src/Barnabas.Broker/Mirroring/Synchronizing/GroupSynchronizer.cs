@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
 
@@ -44,9 +45,15 @@ internal sealed class GroupSynchronizer
             // Offsets are stored by topic name, so those of a recreated topic must not be copied.
             var ids = metadata.Topics.Select(topic => topic.TopicId).ToHashSet();
             var confirmed = topics.FindAll(topic => ids.Contains(topic.Settings.SourceTopicId));
+            context.Result.AddError(topics.Find(topic => IsFinal(topic) && !ids.Contains(topic.Settings.SourceTopicId)) is { } missing
+                ? $"the source does not have the topic '{missing.Name}'"
+                : null);
             SourceOffsets.Read(context, metadata, address!, Groups, groups => Copy(context, confirmed, groups, done));
         });
     }
+
+    // No later round repairs what the round of a promotion omits.
+    private static bool IsFinal(MirrorTopic topic) => topic.Settings.State == MirrorState.Promoting;
 
     private void Copy(SyncContext context, List<MirrorTopic> topics, List<GroupOffsets> groups, Action done)
     {
@@ -97,9 +104,9 @@ internal sealed class GroupSynchronizer
             foreach (var offset in offsets.Partitions.Where(
                 offset => offset.CommittedOffset >= 0 && topic.Image.Find(offset.PartitionIndex) is not null))
             {
-                if (reports[topic.Image.Id][offset.PartitionIndex] is not { } report)
+                if (reports[topic.Image.Id][offset.PartitionIndex] is not { } report || (IsFinal(topic) && !report.IsSettled))
                 {
-                    context.Result.AddError($"the leader of {topic.Name}-{offset.PartitionIndex} does not respond");
+                    context.Result.AddError($"the leader of {topic.Name}-{offset.PartitionIndex} is not ready");
                     continue;
                 }
 

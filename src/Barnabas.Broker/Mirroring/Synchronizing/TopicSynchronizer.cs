@@ -214,6 +214,11 @@ internal sealed class TopicSynchronizer
                 {
                     context.Result.AddNote(source.Name!, "the mirror's principal needs the DescribeConfigs permission on the source topic");
                 }
+                else
+                {
+                    context.Result.AddError($"cannot read the settings of the source topic '{source.Name}': "
+                        + (result?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition).ProtocolName());
+                }
 
                 next();
             }, done);
@@ -287,6 +292,7 @@ internal sealed class TopicSynchronizer
         context.Local.SendToController<CreatePartitionsResponse>(request, (response, error) =>
         {
             var result = response?.Results.FirstOrDefault();
+            context.Result.IsIncomplete |= result?.ErrorCode == ErrorCode.None;
             context.Result.AddError((result?.ErrorCode ?? error) is ErrorCode.None or ErrorCode.InvalidPartitions ? null
                 : $"cannot add partitions to '{topic.Name}': {result?.ErrorMessage ?? (result?.ErrorCode ?? error).ProtocolName()}");
             done();
