@@ -166,13 +166,14 @@ public sealed class LogCleaner
 
     private CompactionPlan? Plan(Replica replica, LogConfig config, long nowMs)
     {
+        var view = replica.View;
         try
         {
-            return CompactionPlan.Create(replica.View, config, nowMs);
+            return CompactionPlan.Create(view, config, nowMs);
         }
         catch (IOException e)
         {
-            replica.ReadFailed(e);
+            replica.ReadFailed(e, view);
             return null;
         }
     }

@@ -369,7 +369,7 @@ public sealed class Replica
         return _log.DescribeProducers();
     }
 
-    /// <summary>A cached delegate for <see cref="ReadFailed"/>, for readers that defer their reads. Thread-safe.</summary>
+    /// <summary>A cached delegate for <see cref="ReadFailed(IOException)"/>, for readers that defer their reads. Thread-safe.</summary>
     public Action<IOException> OnReadFailed { get; }
 
     /// <summary>
@@ -386,6 +386,22 @@ public sealed class Replica
 
         Shard.Loop.Post(new ActionTask(() => Shard.OnDiskFailure(this, error)));
     }
+
+    /// <summary>
+    /// Like <see cref="ReadFailed(IOException)"/>, for a reader that retries. Ignores the error if the view is outdated, because a
+    /// truncation shortens the file under its readers. Thread-safe.
+    /// </summary>
+    public void ReadFailed(IOException error, LogView view) => Shard.Loop.Post(new ActionTask(() =>
+    {
+        if (error is ResourceExhaustedException exhaustion)
+        {
+            Shard.Health.OnResourceExhausted(exhaustion);
+        }
+        else if (View.ContainsAllSegments(view))
+        {
+            Shard.OnDiskFailure(this, error);
+        }
+    }));
 
     /// <summary>
     /// Ends a turn that touched this replica: writes, advances the high watermark, publishes, acknowledges, and wakes fetches.

@@ -271,8 +271,8 @@ internal sealed class FetchPartitionReads
         }
         catch (IOException e)
         {
+            replica.ReadFailed(e, read.View ?? replica.View);
             read.Release();
-            replica.ReadFailed(e);
             read.Error = ErrorCode.KafkaStorageError;
             read.View = null;
             return true;

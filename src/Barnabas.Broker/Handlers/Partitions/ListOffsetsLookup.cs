@@ -38,6 +38,7 @@ internal sealed class ListOffsetsLookup(
     /// <summary>Searches the log files. Blocks, so it must run on the lookup loop.</summary>
     public void LookUp(ReadLimit limit)
     {
+        var initialView = Replica.View;
         try
         {
             var found = Read(out var view);
@@ -61,7 +62,7 @@ internal sealed class ListOffsetsLookup(
         }
         catch (IOException e)
         {
-            Replica.ReadFailed(e);
+            Replica.ReadFailed(e, initialView);
             Fail(ErrorCode.KafkaStorageError);
         }
     }

@@ -20,13 +20,14 @@ internal sealed class RecordTimes(IClock clock, ReplicaTable replicas, RemoteLea
     /// <summary>Returns the first unread record in a local replica, or null if it is unknown. It may block on the disk.</summary>
     public static UnreadRecord? TryRead(Replica? replica, long offset)
     {
+        var view = replica is { Failure: null } ? replica.View : null;
         try
         {
-            return replica is { Failure: null } ? LogLookup.FindUnread(replica.View, offset) : null;
+            return view is null ? null : LogLookup.FindUnread(view, offset);
         }
         catch (IOException e)
         {
-            replica!.ReadFailed(e);
+            replica!.ReadFailed(e, view!);
             return null;
         }
     }

@@ -57,7 +57,7 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
         }
         catch (IOException e)
         {
-            partition.Replica.ReadFailed(e);
+            partition.Replica.ReadFailed(e, view);
             error = ErrorCode.KafkaStorageError;
         }
         finally
@@ -133,10 +133,10 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
         _isLoading = true;
         shard.Dependencies.RunInBackground(new ActionTask(() =>
         {
-            var slice = default(LogSlice);
+            var (view, slice) = (replica.View, default(LogSlice));
             try
             {
-                slice = replica.View.Slice(offset, LoadBytes, limit, minOneBatch: true);
+                slice = view.Slice(offset, LoadBytes, limit, minOneBatch: true);
                 if (!slice.Bytes.IsEmpty)
                 {
                     shard.Dependencies.LoadIntoPageCache(slice.Bytes);
@@ -146,7 +146,7 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
             }
             catch (IOException e)
             {
-                replica.ReadFailed(e);
+                replica.ReadFailed(e, view);
                 shard.Loop.Post(new ActionTask(() => new LoopTimer(shard.Loop, () => OnLoaded(-1)).Set(LoadRetryMs)));
             }
             finally

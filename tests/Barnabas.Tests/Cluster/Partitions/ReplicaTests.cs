@@ -404,6 +404,20 @@ public sealed class ReplicaTests
         Assert.Equal((2L, 1L), (fixture.View.LogEndOffset, fixture.View.HighWatermark));
     }
 
+    [Fact]
+    public void Read_that_a_truncation_has_interrupted_is_not_a_disk_failure()
+    {
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 1, offset: 0);
+        fixture.Replicate(epoch: 2, offset: 1);
+        var (view, error) = (fixture.View, new IOException("the file ends unexpectedly"));
+        Assert.Equal(ErrorCode.None, fixture.Truncate(epoch: 1, endOffset: 1));
+
+        fixture.Turn(() => fixture.Replica.ReadFailed(error, view));
+        Assert.Null(fixture.Replica.Failure);
+        Assert.Same(error, Assert.Throws<IOException>(() => fixture.Turn(() => fixture.Replica.ReadFailed(error, fixture.View))));
+    }
+
     /// <summary>Otherwise, after a power failure, the old recovery point would cover later records that were never flushed.</summary>
     [Fact]
     public void Truncation_below_the_recovery_point_is_checkpointed_before_the_next_flush()
