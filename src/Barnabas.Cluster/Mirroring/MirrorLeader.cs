@@ -73,6 +73,7 @@ public sealed class MirrorLeader
             HighWatermark = view.HighWatermark,
             CleanedOffset = CleanedOffset,
             IsSettled = IsSettled(settings),
+            IsFetching = progress.IsFetching,
             SourceEndOffset = progress.SourceEndOffset,
             SourceAgeMs = GetAgeMs(progress.CurrentUs),
             SourceUnchangedMs = progress.ResponseUs < 0 ? -1 : Math.Max(0, progress.ResponseUs - progress.ChangedUs) / 1000,

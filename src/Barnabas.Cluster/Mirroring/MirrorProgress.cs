@@ -13,6 +13,7 @@ public sealed class MirrorProgress
 
     private long _sourceEnd = -1, _responseUs = -1, _confirmedUs = -1, _changedUs = -1, _caughtUpUs = -1, _lastTimestampMs = -1, _bytes;
     private volatile string? _error, _failure;
+    private volatile bool _isFetching;
 
     /// <summary>The source's high watermark in its last response.</summary>
     public long SourceEndOffset => Volatile.Read(ref _sourceEnd);
@@ -31,6 +32,9 @@ public sealed class MirrorProgress
 
     /// <summary>The size of the appended batches.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>Whether the fetcher has compared the log with the source's, and has not been interrupted since.</summary>
+    public bool IsFetching { get => _isFetching; set => _isFetching = value; }
 
     /// <summary>Why the fetcher retries, or null.</summary>
     public string? Error { get => _error; set => _error = value; }

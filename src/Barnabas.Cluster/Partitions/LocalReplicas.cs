@@ -6,6 +6,7 @@ using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Cluster.Partitions;
 
@@ -201,6 +202,8 @@ public sealed class LocalReplicas
     // Returns the changed partitions that need a replica.
     private List<int> ApplyTopic(TopicImage? before, TopicImage topic, bool keepsFiles, ChangeRound round)
     {
+        // A mirror topic's settings change together with its leader epochs, which fence the settings from before a promotion.
+        var isMirror = _image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic.Name), MirrorTopicSettings.StateKey) is not null;
         var missing = new List<int>();
         for (var i = 0; i < topic.Partitions.Length; i++)
         {
@@ -220,8 +223,8 @@ public sealed class LocalReplicas
             }
             else
             {
-                // The settings change together with the leader epoch, because a promotion relies on the epoch to fence the old settings.
-                UpdateState(replica, ReplicaState.From(partition, GetConfig(topic.Name), _dependencies.NodeId), round);
+                var config = isMirror ? GetConfig(topic.Name) : replica.State.Config;
+                UpdateState(replica, ReplicaState.From(partition, config, _dependencies.NodeId), round);
                 if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
                     Placer.ReportDirectory(replica, partition);

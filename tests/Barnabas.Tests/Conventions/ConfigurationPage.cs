@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Tables;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Network;
 using Barnabas.Protocol.Schedules;
@@ -104,6 +105,15 @@ internal static class ConfigurationPage
 
         """;
 
+    private const string MirrorSection = """
+
+        ## Mirror keys
+
+        A mirror stores each of these keys as the dynamic cluster-wide broker key `barnabas.mirror.NAME.KEY`. `barnabas mirror create` sets
+        them. A change applies immediately.
+
+        """;
+
     private const string UnsupportedSection = """
 
         ## Unsupported safety-critical keys
@@ -152,9 +162,9 @@ internal static class ConfigurationPage
     public static string Render(HashSet<string> workingKeys)
     {
         var page = new StringBuilder(Introduction);
-        string[] titles = [.. Subjects.Select(subject => subject.Title), "Topic keys", "Group keys", "Unsupported safety-critical keys"];
+        string[] titles = [.. Subjects.Select(subject => subject.Title), "Topic keys", "Group keys", "Mirror keys"];
         page.Append('\n');
-        foreach (var title in titles.Prepend("Sources and precedence").Append("Ignored keys"))
+        foreach (var title in titles.Prepend("Sources and precedence").Append("Unsupported safety-critical keys").Append("Ignored keys"))
         {
             page.Append($"- [{title}](#{title.ToLowerInvariant().Replace(' ', '-')})\n");
         }
@@ -173,6 +183,9 @@ internal static class ConfigurationPage
         page.Append(ScheduleSection).AppendJoin("", ScheduleSettings.LockedValues.Select(pair => $"| `{pair.Key}` | `{pair.Value}` |\n"));
         page.Append("\n## Group keys\n\nThe first word of a key names the kind of group. The `errors.*` keys apply to share groups.\n");
         AppendTable(page, GetDocumentedKeys(ConfigTable.Group), "Broker key", key => Code(key.Synonym), []);
+
+        page.Append(MirrorSection);
+        AppendTable(page, ConfigTable.Read(MirrorEntityKeys.Rows).Keys, "Update", _ => "cluster-wide", []);
 
         page.Append(UnsupportedSection);
         foreach (var key in SafetyCriticalKeys.Unsupported)

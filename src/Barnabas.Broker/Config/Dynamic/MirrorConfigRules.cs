@@ -1,4 +1,3 @@
-using Barnabas.Base.Text;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Config.Tables;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
@@ -64,7 +63,6 @@ internal static class MirrorConfigRules
         MirrorKeys.Topics or MirrorKeys.Exclude or MirrorKeys.Groups =>
             MirrorKeys.SplitPatterns(value).Select(TopicPattern.Validate).FirstOrDefault(problem => problem is not null),
         MirrorKeys.ClusterId when value.Length == 0 => "expected a cluster ID",
-        "security.protocol" or "sasl.mechanism" when Placeholders.HasAny(value) => "this key cannot have a placeholder",
         _ => null,
     };
 }

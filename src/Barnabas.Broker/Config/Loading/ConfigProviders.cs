@@ -20,6 +20,11 @@ public sealed class ConfigProviders(
 
     private readonly Dictionary<string, Dictionary<string, string>> _files = new(StringComparer.Ordinal);
 
+    /// <summary>
+    /// Whether a provider must restrict its paths or variables. Settings from a request could otherwise read any secret of the host.
+    /// </summary>
+    public bool RequiresAllowList { get; init; }
+
     /// <summary>Returns the setting with its placeholders resolved.</summary>
     /// <exception cref="StartupException">A placeholder cannot be resolved. The message never contains a resolved value.</exception>
     public ConfigSetting Resolve(ConfigSetting setting)
@@ -58,6 +63,7 @@ public sealed class ConfigProviders(
             throw Unresolved(setting, placeholder, $"an environment variable has no path; write ${{{placeholder.Provider}:NAME}}");
         }
 
+        CheckHasAllowList(setting, placeholder, prefix + "param.allowlist.pattern");
         if (Find(prefix + "param.allowlist.pattern") is { } pattern && pattern != ".*"
             && !IsMatch(setting, placeholder, pattern, prefix))
         {
@@ -133,10 +139,19 @@ public sealed class ConfigProviders(
             throw Unresolved(setting, placeholder, $"the path is missing; write ${{{placeholder.Provider}:PATH:KEY}}");
         }
 
+        CheckHasAllowList(setting, placeholder, prefix + "param.allowed.paths");
         var path = Path.GetFullPath(placeholder.Path);
         var allowed = Items(prefix + "param.allowed.paths");
         return allowed.Length == 0 || allowed.Any(root => IsUnder(path, Path.GetFullPath(root))) ? path
             : throw Unresolved(setting, placeholder, $"{prefix}param.allowed.paths does not allow it");
+    }
+
+    private void CheckHasAllowList(ConfigSetting setting, Placeholder placeholder, string key)
+    {
+        if (RequiresAllowList && Items(key).Length == 0)
+        {
+            throw Unresolved(setting, placeholder, $"a dynamic setting can use only a restricted provider; set {key} on every broker");
+        }
     }
 
     private static bool IsUnder(string path, string root) =>

@@ -1,4 +1,5 @@
 using Barnabas.Base.Text;
+using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Protocol.Mirroring;
@@ -26,6 +27,13 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
     /// <summary>Checks what does not depend on a broker's files. Returns an error message without secrets, or null.</summary>
     public static string? Validate(MirrorConfig mirror)
     {
+        // Errors quote the other values, and would reveal what a placeholder has read.
+        if (MirrorKeys.ConnectionKeys.FirstOrDefault(key => MirrorConfigRules.FindKey(key)!.Type != ConfigType.Password
+            && Placeholders.HasAny(mirror.Text(key) ?? "")) is { } visible)
+        {
+            return $"{visible} is not a secret, so it cannot have a placeholder";
+        }
+
         var (protocol, mechanism) = (mirror.Text(ProtocolKey)!.ToUpperInvariant(), mirror.Text(MechanismKey)?.ToUpperInvariant());
         if (protocol is not ("PLAINTEXT" or "SSL" or "SASL_PLAINTEXT" or "SASL_SSL"))
         {
@@ -57,7 +65,7 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
             throw new StartupException(invalid);
         }
 
-        var providers = new ConfigProviders(broker.Static, []);
+        var providers = new ConfigProviders(broker.Static, []) { RequiresAllowList = true };
         var values = MirrorKeys.ConnectionKeys.ToDictionary(
             key => key, key => providers.Resolve(new ConfigSetting(key, mirror.Text(key) ?? "", $"broker {broker.NodeId}")).Value);
         string? Text(string key) => values[key] is { Length: > 0 } value ? value : null;

@@ -163,6 +163,7 @@ internal sealed class MirroredPartition
         if (_sourceEnd >= 0)
         {
             Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs);
+            Progress.IsFetching = _fetcher is not null;
         }
     }
 
@@ -377,6 +378,7 @@ internal sealed class MirroredPartition
     private void Leave()
     {
         _followersTimer.Cancel();
+        _replica.Mirror?.Progress.IsFetching = false;
         (var fetcher, _fetcher) = (_fetcher, null);
         fetcher?.Remove(this);
     }
@@ -384,6 +386,7 @@ internal sealed class MirroredPartition
     // Runs on the background loop.
     private bool TryReadLastBatch(long end, out RecordBatchHeader? last)
     {
+        var view = _replica.View;
         try
         {
             last = BatchLookup.FindHeader(() => _replica.View, end - 1);
@@ -391,7 +394,7 @@ internal sealed class MirroredPartition
         }
         catch (IOException error)
         {
-            _replica.ReadFailed(error);
+            _replica.ReadFailed(error, view);
             last = null;
             return false;
         }

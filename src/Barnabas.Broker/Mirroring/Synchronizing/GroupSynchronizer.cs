@@ -111,7 +111,7 @@ internal sealed class GroupSynchronizer
                 }
 
                 // Until the leader has compared its log with the source's, the same offset may belong to other records there.
-                if (report.IsFailed || (report.SourceEndOffset < 0 && !report.IsSettled))
+                if (report.IsFailed || !(report.IsFetching || IsFinal(topic)))
                 {
                     continue;
                 }

@@ -5,6 +5,7 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
 
@@ -193,7 +194,8 @@ internal sealed class TopicSynchronizer
                 .. sources.Select(source => new DescribeConfigsRequest.DescribeConfigsResource
                 {
                     ResourceType = (sbyte)ConfigKind.Topic, ResourceName = source.Name!,
-                    ConfigurationKeys = [.. CopiedKeys, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey],
+                    ConfigurationKeys =
+                        [.. CopiedKeys, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, ScheduleSettings.TargetKey],
                 }),
             ],
         };
@@ -266,6 +268,11 @@ internal sealed class TopicSynchronizer
 
     private static void Update(SyncContext context, MirrorTopic topic, SourceTopic source, Dictionary<string, string> settings, Action done)
     {
+        if (settings.GetValueOrDefault(ScheduleSettings.TargetKey) is [_, ..])
+        {
+            context.Result.AddNote(topic.Name, "the source is a schedule topic; this cluster keeps its records, but does not release them");
+        }
+
         var current = context.Local.Image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name));
         if (SelectCopied(context, settings).Where(setting => current.Find(setting.Key) != setting.Value).ToList() is { Count: > 0 } changed)
         {

@@ -10,7 +10,10 @@ namespace Barnabas.Broker.Security.Authorization;
 /// </summary>
 internal static class MirrorRules
 {
-    /// <summary>Returns the message for a denial, or null. Repeating a current value needs no additional permission.</summary>
+    /// <summary>
+    /// Returns the message for a denial, or null. Repeating a current value needs no additional permission. No mirror key is a list, so
+    /// APPEND and SUBTRACT are rejected later.
+    /// </summary>
     /// <param name="permissions">The principal's permissions.</param>
     /// <param name="topic">The topic that is created or altered.</param>
     /// <param name="settings">The keys of the request, with null for a deletion.</param>

@@ -1,0 +1,84 @@
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
+using Barnabas.Tests.App.Commands;
+using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
+
+namespace Barnabas.Tests.Broker.Mirroring;
+
+/// <summary>Tests mirrors whose source or target has three nodes.</summary>
+[Trait("Category", "Slow")]
+public sealed class MirrorClusterTests
+{
+    private const string Replicated = "default.replication.factor=3 min.insync.replicas=2";
+
+    [Fact]
+    public async Task Log_start_does_not_overshoot_after_a_leader_change_and_every_replica_forgets_the_producers()
+    {
+        await using var east = await StartAsync();
+        await using var west = await StartAsync(Replicated, count: 3);
+        var producer = new BatchOptions { ProducerId = 0, ProducerEpoch = 0, BaseSequence = 0 };
+        await east.CreateTopicAsync();
+        east.Write("a=0", "b=1");
+        east.Produce(east.CreateBatch(producer, "c=2"));
+        await west.MirrorAsync(east);
+        await east.DeleteRecordsAsync(1);
+        Polling.Until(() => west.GetStart() == 1);
+
+        await MoveLeaderAsync(west);
+        east.Write("d=3");
+        await west.AwaitCaughtUpAsync(east);
+        Assert.Equal(1, west.GetStart());
+        Assert.Equal(east.ReadBatches(), west.ReadBatches());
+
+        await west.PromoteAsync(isForced: true);
+        await MoveLeaderAsync(west);
+        Assert.Equal(4, west.Produce(west.CreateBatch(producer, "e=4")).BaseOffset);
+    }
+
+    [Fact]
+    public async Task Fetching_and_promotion_wait_for_the_minimum_ISR()
+    {
+        await using var east = await StartAsync();
+        await using var west = await StartAsync("default.replication.factor=3 min.insync.replicas=3", count: 3);
+        await east.CreateTopicAsync();
+        await west.MirrorAsync(east);
+        await west.KillAsync(3);
+        await west.AwaitTopicAsync(topic => topic.Problem?.Contains("min.insync.replicas", StringComparison.Ordinal) == true);
+
+        east.Write("a=0");
+        await west.SetTopicAsync("barnabas.mirror.state=promoting barnabas.mirror.forced=true");
+        var waiting = await west.AwaitTopicAsync(topic => topic.Partitions is [{ State: (sbyte)MirrorState.Promoting }]);
+        Assert.Equal((false, 0), (waiting.Partitions[0].IsSettled, waiting.Partitions[0].LogEndOffset));
+        await west.SetTopicAsync("min.insync.replicas=2");
+        await west.AwaitPromotedAsync();
+    }
+
+    [Fact]
+    public async Task Source_leader_that_is_cut_off_from_its_cluster_is_replaced()
+    {
+        await using var east = await StartAsync(Replicated, count: 3);
+        await using var west = await StartAsync();
+        await east.CreateTopicAsync();
+        east.Write("a=0");
+        await west.MirrorAsync(east);
+
+        var leader = (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader;
+        east.Isolate(leader!.Value);
+        east.Write("b=1");
+        await west.AwaitCaughtUpAsync(east);
+        Assert.Equal(2, west.CountRecords());
+    }
+
+    private static async Task MoveLeaderAsync(MirrorSite site)
+    {
+        await OperatedCluster.UntilAsync(async () => (await site.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Isr.Count == 3);
+        var leader = (await site.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader!.Value;
+        await site.Nodes.StopAsync(leader);
+        await site.RestartAsync(leader);
+    }
+}
