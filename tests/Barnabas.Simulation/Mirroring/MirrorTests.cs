@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Mirroring;
 public sealed class MirrorTests(ITestOutputHelper output)
 {
     private const int MinSteps = 5_000;
-    private static readonly SeedRange Range = new(nameof(MirrorTests), percent: 1, quickSeeds: 0);
+    private static readonly SeedRange Range = new(nameof(MirrorTests), percent: 2, quickSeeds: 0);
 
     [Fact]
     public void Seeds_hold_all_invariants() => SeedRange.CheckCoverage(

@@ -114,14 +114,14 @@ internal static class MirrorControlCommands
 
     private static async Task ResyncAsync(Admin admin, string name, MirrorTopic copy, CancellationToken token)
     {
-        var (mirrors, watch) = (new MirrorAdmin(admin), Stopwatch.StartNew());
+        var (mirrors, start) = (new MirrorAdmin(admin), Stopwatch.GetTimestamp());
         using var display = new WaitDisplay();
 
         // The source may have lost the topic since the last synchronization.
         var mirror = await mirrors.WaitAsync(name, status =>
         {
             PlanOutput.Reject(FindResyncProblem(status, FindTopic(status, copy.Name)));
-            return status.Error is not null || status.IsSynchronizedWithin(watch.ElapsedMilliseconds) ? null
+            return status.Error is not null || status.IsSynchronizedWithin(status.GetMsSince(start)) ? null
                 : "the source must confirm that it has the topic";
         }, display.Show, token).ConfigureAwait(false);
         if (mirror.Synchronizer!.SourceClusterId is var clusterId && clusterId != mirror.Definition.SourceClusterId)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering.Statistics;
@@ -88,13 +89,14 @@ internal sealed class MirrorAdmin(Admin admin)
             return [];
         }
 
+        var requestedAt = Stopwatch.GetTimestamp();
         var (reports, coverage) = await ReadReportsAsync(mirrors is [var only] ? only.Name : "", timeout, cancellationToken)
             .ConfigureAwait(false);
         var topics = await FindTopicsAsync(await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
             .ConfigureAwait(false);
         return [.. mirrors.Select(mirror => Combine(
             mirror, topics.FindAll(topic => topic.Settings.Mirror == mirror.Name), reports.FindAll(report => report.Name == mirror.Name),
-            coverage))];
+            coverage) with { RequestedAt = requestedAt })];
     }
 
     /// <summary>Returns the status of one mirror.</summary>

@@ -76,10 +76,10 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     /// <exception cref="BarnabasException">A topic fails, or the mirror is paused, before the promotion begins.</exception>
     public async Task<(MirrorStatus Before, MirrorStatus After)> RunAsync(Action<string> onWait, CancellationToken cancellationToken)
     {
-        var watch = Stopwatch.StartNew();
+        var start = Stopwatch.GetTimestamp();
         var before = await mirrors.WaitAsync(name, status =>
             FindProblems(status).FirstOrDefault() is { } problem ? throw new BarnabasException(ErrorCode.PolicyViolation, problem)
-            : IsForced ? null : FindObstacle(status, watch.ElapsedMilliseconds),
+            : IsForced ? null : FindObstacle(status, status.GetMsSince(start)),
             onWait, cancellationToken).ConfigureAwait(false);
 
         var topics = Select(before);

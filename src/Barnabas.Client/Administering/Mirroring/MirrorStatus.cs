@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Barnabas.Client.Administering.Statistics;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
@@ -31,6 +32,9 @@ internal sealed record MirrorStatus(
     /// <summary>The mirror topics that leaders report, and whose configuration the principal may not describe.</summary>
     public IReadOnlyList<string> HiddenTopics { get; init; } = [];
 
+    /// <summary>The <see cref="Stopwatch"/> timestamp before the brokers' reports were requested.</summary>
+    public long RequestedAt { get; init; }
+
     /// <summary>Why the last synchronization has failed, or null.</summary>
     public string? Error => Synchronizer?.Error is { Length: > 0 } error && !Definition.IsPaused ? error : null;
 
@@ -50,7 +54,13 @@ internal sealed record MirrorStatus(
     }
 
     /// <summary>Returns whether a synchronization without an error has started within the last milliseconds.</summary>
-    public bool IsSynchronizedWithin(long ms) => Synchronizer is { SyncAgeMs: >= 0 and var ageMs } && ageMs <= ms;
+    public bool IsSynchronizedWithin(long ms) => Synchronizer is { SyncAgeMs: >= 0 and var ageMs } && ageMs < ms;
+
+    /// <summary>
+    /// Returns the milliseconds from a <see cref="Stopwatch"/> timestamp to the request for this status. An age in the status that is lower
+    /// began after that timestamp, however long the responses took.
+    /// </summary>
+    public long GetMsSince(long timestamp) => (long)Stopwatch.GetElapsedTime(timestamp, RequestedAt).TotalMilliseconds;
 
     /// <summary>Returns the lines for the topics, followed by those about the whole mirror.</summary>
     public List<MirrorStatusLine> GetLines()

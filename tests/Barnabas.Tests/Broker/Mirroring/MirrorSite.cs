@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Client;
@@ -106,9 +107,8 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     /// <summary>Waits for a complete synchronization that began after this call.</summary>
     public Task<MirrorStatus> AwaitSynchronizationAsync()
     {
-        var startMs = Environment.TickCount64 + 20;
-        return AwaitStatusAsync(status =>
-            status.Synchronizer is { SyncAgeMs: >= 0 and var ageMs } && ageMs < Environment.TickCount64 - startMs);
+        var start = Stopwatch.GetTimestamp();
+        return AwaitStatusAsync(status => status.IsSynchronizedWithin(status.GetMsSince(start)));
     }
 
     /// <summary>Creates a batch of <c>KEY=VALUE</c> records, a second after the previous one.</summary>

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Barnabas.App.Commands.Mirroring;
 using Barnabas.Client;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 
@@ -80,6 +81,7 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
+    [ConfigKey("barnabas.mirror.failbacks")]
     public async Task Failback_of_the_last_drill_is_rejected_although_both_promotions_have_the_same_offsets()
     {
         await MirrorAsync();

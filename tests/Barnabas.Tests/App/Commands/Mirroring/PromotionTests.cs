@@ -25,6 +25,7 @@ public sealed class PromotionTests : MirroredClusters
     }
 
     [Fact]
+    [ConfigKey("barnabas.mirror.last.lag"), ConfigKey("barnabas.mirror.last.contact.ms")]
     public async Task Planned_promotion_waits_for_lag_and_forced_promotion_reports_what_is_lost()
     {
         await CreateTopicAsync("slow");
