@@ -42,7 +42,7 @@ public sealed class KafkaSourceTests : IDisposable
             var readBefore = JavaProtocols.Select(protocol => ReadWithJava(source, protocol, ReadBeforeMove))
                 .Append(ReadWithLibrdkafka(source, "librdkafka", "orders", ReadBeforeMove)).ToList();
             CreateMirror(source, target);
-            Run(target, "mirror", "promote", "dr", "--execute").Succeeded();
+            Run(target, "mirror", "promote", "dr", "--idle-seconds", "0", "--execute").Succeeded();
 
             Assert.All(Topics, topic => Assert.Equal(ReadBatches(source, topic), ReadBatches(target, topic)));
             source.Kill();
