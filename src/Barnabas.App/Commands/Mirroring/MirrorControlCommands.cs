@@ -61,7 +61,7 @@ internal static class MirrorControlCommands
             plan.Add(copy.Name, mirror.GetState(copy), length, copy.Problem);
             if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
             {
-                await ResyncAsync(admin, mirror.Name, copy, token).ConfigureAwait(false);
+                await ResyncAsync(admin, mirror, copy, token).ConfigureAwait(false);
                 Console.Error.WriteLine($"deleted the copy of {copy.Name}; mirror {mirror.Name} copies it again");
             }
         });
@@ -112,22 +112,27 @@ internal static class MirrorControlCommands
                 + "delete it with 'barnabas topic delete'"
         : null;
 
-    private static async Task ResyncAsync(Admin admin, string name, MirrorTopic copy, CancellationToken token)
+    private static async Task ResyncAsync(Admin admin, MirrorStatus mirror, MirrorTopic copy, CancellationToken token)
     {
-        var (mirrors, start) = (new MirrorAdmin(admin), Stopwatch.GetTimestamp());
-        using var display = new WaitDisplay();
-
-        // The source may have lost the topic since the last synchronization.
-        var mirror = await mirrors.WaitAsync(name, status =>
-        {
-            PlanOutput.Reject(FindResyncProblem(status, FindTopic(status, copy.Name)));
-            return status.Error is not null || status.IsSynchronizedWithin(status.GetMsSince(start)) ? null
-                : "the source must confirm that it has the topic";
-        }, display.Show, token).ConfigureAwait(false);
+        var mirrors = new MirrorAdmin(admin);
         if (mirror.Synchronizer!.SourceClusterId is var clusterId && clusterId != mirror.Definition.SourceClusterId)
         {
             await mirrors.SetAsync(mirror.Name, MirrorKeys.ClusterId, clusterId, token).ConfigureAwait(false);
         }
+
+        // The source may have lost the topic since the last synchronization.
+        var start = Stopwatch.GetTimestamp();
+        using var display = new WaitDisplay();
+        await mirrors.WaitAsync(mirror.Name, status =>
+        {
+            var isCurrent = status.IsSynchronizedWithin(status.GetMsSince(start));
+            if (isCurrent || status.Error is not null || status.Definition.IsPaused)
+            {
+                PlanOutput.Reject(FindResyncProblem(status, FindTopic(status, copy.Name)));
+            }
+
+            return isCurrent ? null : status.Error ?? "the source must confirm that it has the topic";
+        }, display.Show, token).ConfigureAwait(false);
 
         await admin.Topics.DeleteAsync(copy.Name, token).ConfigureAwait(false);
         await mirrors.WaitAsync(
