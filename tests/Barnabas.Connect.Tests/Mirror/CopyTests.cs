@@ -2,9 +2,12 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Producing;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Mirror.Config;
+using Barnabas.Connect.Runtime;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using static Barnabas.Connect.Tests.Mirror.TestCluster;
 
@@ -167,8 +170,24 @@ public sealed class CopyTests
             var accepts = !expected;
             return Polling.Until(
                 () => accepts == expected,
-                async () => accepts = await Record.ExceptionAsync(() => rig.West.WriteAsync("_mirror.dr", ["probe"])) is null);
+                async () => accepts = await Xunit.Record.ExceptionAsync(() => rig.West.WriteAsync("_mirror.dr", ["probe"])) is null);
         }
+    }
+
+    [Fact]
+    public async Task Instance_that_has_missed_the_election_cannot_commit()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.West.CreateAsync("orders");
+        await rig.East.WriteAsync("orders", ["1"]);
+        var clients = new KafkaClients(ConnectorKind.Mirror, "dr", MirrorRig.GetSettings(rig.East, rig.West).Target);
+        await using var former = await TransactionWriter.StartAsync(clients, default);
+        former.Send("orders", 0, new SerializedRecord { Key = OptionalBytes.Null, Value = "1"u8, TimestampMs = WallClock.NowMs });
+        await former.FlushAsync();
+
+        await rig.CopyAsync(1);
+        await Assert.ThrowsAnyAsync<BarnabasException>(former.CommitAsync);
+        Assert.Equal("1", await rig.West.ReadTextAsync("orders"));
     }
 
     [Fact]
