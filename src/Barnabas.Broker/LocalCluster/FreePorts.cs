@@ -13,7 +13,8 @@ internal static class FreePorts
     private const int First = 10_000, End = 20_000;
 
     // Concurrent callers in this process get different ports, although none of them is listening yet.
-    private static int _next = Random.Shared.Next(End - First);
+    private static readonly Lock NextLock = new();
+    private static int _next = Random.Shared.Next(First, End);
 
     /// <summary>Returns the first of <paramref name="count"/> consecutive ports that are free on the address and on loopback.</summary>
     /// <exception cref="IOException">No such range of ports is free, or the address cannot be bound.</exception>
@@ -21,7 +22,7 @@ internal static class FreePorts
     {
         for (var tried = 0; tried < End - First; tried += count)
         {
-            var first = First + (int)((uint)Interlocked.Add(ref _next, count) % (End - First - count));
+            var first = TakeRange(count);
             if (FindTaken(address, first, count) is null)
             {
                 return first;
@@ -44,6 +45,16 @@ internal static class FreePorts
         }
 
         return null;
+    }
+
+    private static int TakeRange(int count)
+    {
+        lock (NextLock)
+        {
+            var first = _next + count > End ? First : _next;
+            _next = first + count;
+            return first;
+        }
     }
 
     private static bool IsTaken(IPAddress address, int port)

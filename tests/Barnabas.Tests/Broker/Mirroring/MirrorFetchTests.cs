@@ -144,12 +144,14 @@ public sealed class MirrorFetchTests : MirrorSites
         Assert.Equal(East.ReadBatches(), West.ReadBatches());
     }
 
-    // The cleaner leaves a placeholder without a producer ID for the first batch of an epoch, and nothing for the second.
+    // The cleaner leaves a placeholder without a producer ID for the first batch of a later epoch, and nothing for the second.
     [Theory, InlineData(1), InlineData(2)]
     [Trait("Category", "Slow")]
     public async Task Compacted_source_is_mirrored_with_its_gaps_even_if_the_last_mirrored_batch_is_gone(int mirrored)
     {
         await East.CreateTopicAsync("cleanup.policy=compact segment.ms=1 min.cleanable.dirty.ratio=0");
+        await East.KillAsync();
+        await East.RestartAsync();
         Write(0, mirrored);
         await West.MirrorAsync(East);
         await West.PauseAsync();
