@@ -78,6 +78,9 @@ public enum Need
     /// <summary>The shellcheck command.</summary>
     ShellCheck,
 
+    /// <summary>The flake8 and mypy commands.</summary>
+    PythonCheckers,
+
     /// <summary>The systemd-analyze command and libseccomp, to build the system call filter of a systemd unit.</summary>
     SystemCallFilter,
 
@@ -145,7 +148,7 @@ public static class Needs
 
     private static bool IsInstallable(Need need) =>
         need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
-            or Need.Prometheus or Need.ShellCheck or Need.PostgreSql or Need.MariaDb or Need.Browser;
+            or Need.Prometheus or Need.ShellCheck or Need.PythonCheckers or Need.PostgreSql or Need.MariaDb or Need.Browser;
 
     private static bool IsMet(Need need) => need switch
     {
@@ -175,6 +178,7 @@ public static class Needs
             && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
             && IsOnPath("qemu-aarch64") && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
         Need.ShellCheck => IsOnPath("shellcheck"),
+        Need.PythonCheckers => IsOnPath("flake8") && IsOnPath("mypy"),
         Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
         Need.ReleaseHistory => HasReleaseHistory.Value,
         Need.PostgreSql => IsMet(Need.Unix) && PostgreSqlServer.FindPrograms() is not null,
