@@ -158,8 +158,11 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
                     break;
                 case CoordinatorBug.ClassicMemberNotAwaited:
                     var classic = group.Members.Where(member => member.Classic is not null);
-                    GetOwnedPartitions(group)
-                        .ExceptWith(classic.SelectMany(member => member.Assigned.Concat(member.Revoking)).Select(held => held.Partition));
+                    foreach (var held in classic.SelectMany(member => member.Assigned.Concat(member.Revoking)))
+                    {
+                        GetOwnedPartitions(group).Remove(held.Partition);
+                    }
+
                     break;
             }
         }
@@ -193,6 +196,6 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
             ? record with { Value = value with { Epoch = (short)(value.Epoch - 1) } }
             : record;
 
-    private static HashSet<TopicIdPartition> GetOwnedPartitions(ConsumerGroup group) =>
-        PrivateField<ConsumerGroup, HashSet<TopicIdPartition>>.Get(group);
+    private static Dictionary<TopicIdPartition, int> GetOwnedPartitions(ConsumerGroup group) =>
+        PrivateField<ConsumerGroup, Dictionary<TopicIdPartition, int>>.Get(group);
 }
