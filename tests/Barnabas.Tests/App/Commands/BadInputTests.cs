@@ -173,13 +173,17 @@ public sealed class BadInputTests : IAsyncLifetime
             args.AddRange(option.Name switch
             {
                 "--brokers" => [option.Name, _shell.Broker.BootstrapServers],
+
+                // A random source of a mirror would be the name of another host.
+                "--from" when words[0] == "mirror" => [option.Name, _shell.Broker.BootstrapServers],
                 "--folder" => [option.Name, _shell.Folder],
                 "--password-file" => [option.Name, Pick(random, _files)],
                 "--seconds" => [option.Name, "0"],
                 "--exit" => [option.Name],
                 _ when !option.Required && random.Next(command.Options.Count) > 1 => [],
                 "-X" => [option.Name, Pick(random, Settings)],
-                "--command-config" or "--rules" or "--save" or "--save-java" => [option.Name, Pick(random, _files)],
+                "--command-config" or "--from-config" or "--rules" or "--save" or "--save-java" =>
+                    [option.Name, Pick(random, _files)],
                 _ => option.ValueType == typeof(bool) ? [option.Name] : (string[])[option.Name, Pick(random, Values)],
             });
         }
