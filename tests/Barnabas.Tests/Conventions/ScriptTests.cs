@@ -23,11 +23,10 @@ public sealed class ScriptTests
     public void Python_scripts_pass_flake8_and_mypy()
     {
         var scripts = Find("python3", ".py");
-        using var cache = new TemporaryFolder();
         Run("flake8", ["--max-line-length=140", .. scripts]);
         Run("mypy",
         [
-            "--strict", "--scripts-are-modules", $"--cache-dir={cache.Path}",
+            "--strict", "--scripts-are-modules", "--cache-dir=/dev/null",
             .. scripts.Where(path => !path.StartsWith("tests/", StringComparison.Ordinal)),
         ]);
     }
