@@ -71,8 +71,8 @@ public sealed class BadInputTests : IAsyncLifetime
         var commands = CommandLine.CreateRoot().Subcommands.SelectMany(noun => noun.Subcommands.Count == 0 ? [([noun.Name], noun)]
             : noun.Subcommands.Select(verb => (Values: (string[])[noun.Name, verb.Name], Command: verb)));
 
-        // These commands have dedicated tests: random arguments could start a broker, change a data directory or name another host.
-        await CheckAsync(commands.Where(each => each.Values[0] is not ("start" or "health" or "cluster"))
+        // These commands have dedicated tests: random arguments could start a server, change a data directory or name another host.
+        await CheckAsync(commands.Where(each => each.Values[0] is not ("start" or "console" or "health" or "cluster"))
             .SelectMany(each => Enumerable.Range(0, each.Values[0] is "produce" or "consume" ? 60 : 10)
                 .Select(_ => Generate(each.Values, each.Command, random))));
     }
