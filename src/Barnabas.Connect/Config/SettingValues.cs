@@ -19,6 +19,11 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
     /// <exception cref="ConnectException">The file is missing, unreadable or malformed.</exception>
     public static List<PropertyEntry> ReadFile(string file)
     {
+        if (file.Length == 0)
+        {
+            throw new ConnectException("the name of the properties file is empty");
+        }
+
         try
         {
             return PropertiesFile.Read(file);

@@ -118,7 +118,7 @@ public sealed class BadInputTests : IAsyncLifetime
 
     [Fact]
     public Task Empty_path_is_reported_in_plain_words() =>
-        CheckAsync([["log", "replay", ""], ["log", "verify", ""], ["capture", "check", ""]]);
+        CheckAsync([["log", "replay", ""], ["log", "verify", ""], ["capture", "check", ""], ["mirror", "run", ""]]);
 
     [Fact]
     public void Internal_error_has_a_distinct_exit_code()
