@@ -44,7 +44,7 @@ public sealed class ScriptTests : IDisposable
     public void Launcher_reports_builds_and_is_silent_when_up_to_date()
     {
         var first = Run("checkout/barnabas", "version");
-        Assert.Contains("building for the first time; this takes 3 to 4 minutes", first);
+        Assert.Contains("building for the first time; this takes 4 to 6 minutes", first);
         Assert.Contains("built in ", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
