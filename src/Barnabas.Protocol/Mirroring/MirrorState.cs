@@ -9,7 +9,7 @@ public enum MirrorState
     /// <summary>The leaders do not fetch.</summary>
     Paused,
 
-    /// <summary>The source no longer continues the local log. The data is kept.</summary>
+    /// <summary>The source's log does not continue the local log. The data is kept.</summary>
     Failed,
 
     /// <summary>The leaders truncate their logs for a failback.</summary>

@@ -66,7 +66,7 @@ public sealed class CopyKillTests(ITestOutputHelper output) : IDisposable
             await stopping.CancelAsync();
         }
 
-        // Each group offset lies among the copies of an instance that has ended, so the translation has to search Kafka's log.
+        // Each group offset refers to a copy by an instance that has ended, so the translation has to search Kafka's log.
         await writing;
         var originals = Read(source);
         var unread = originals.ToDictionary(records => records.Key, records => records.Skip(records.Count() / 2).ToList());

@@ -6,6 +6,7 @@ using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Base;
 using Barnabas.Base.Text;
+using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Mirroring;
@@ -161,10 +162,10 @@ internal sealed class MirrorCreateCommand
         Admin admin, SourceConnection connection, MirrorDefinition? existing, ParseResult parsed, CancellationToken token)
     {
         var (source, patterns) = (connection.Source, parsed.GetValue(_topics)!);
-        var (includes, excludes) = (MirrorPatterns.CreateMatcher(patterns), MirrorPatterns.CreateMatcher(parsed.GetValue(_exclude) ?? ""));
+        var (includes, excludes) = (MirrorConfig.CompilePatterns(patterns), MirrorConfig.CompilePatterns(parsed.GetValue(_exclude) ?? ""));
         var topics = source.Topics.Select(topic => topic.Name).Where(topic => includes(topic) && !excludes(topic)).ToList();
         var unmatched = MirrorKeys.SplitPatterns(patterns)
-            .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(MirrorPatterns.CreateMatcher(pattern).Invoke))
+            .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(MirrorConfig.CompilePatterns(pattern).Invoke))
             .Select(pattern => DescribeUnmatched(pattern, source)).ToList();
         PlanOutput.Reject(source.FindProblems((await admin.Cluster.DescribeBrokersAsync(token).ConfigureAwait(false)).Id, topics));
 
@@ -188,7 +189,7 @@ internal sealed class MirrorCreateCommand
 
         if (parsed.GetValue(_groups) is var groups && groups is not ""
             && !(await connection.Admin.Groups.ListAsync(token).ConfigureAwait(false))
-            .Select(group => group.Id).Any(MirrorPatterns.CreateMatcher(groups ?? ".*").Invoke))
+            .Select(group => group.Id).Any(MirrorConfig.CompilePatterns(groups ?? ".*").Invoke))
         {
             unmatched.Add("the source has no matching group yet, or its principal lacks Describe on them");
         }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
+using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Mirroring;
@@ -28,7 +29,7 @@ internal static class MirrorFailbackCommand
             PlanOutput.Reject(await new MirrorAdmin(admin).FindUnsupportedAsync(token).ConfigureAwait(false));
             var remote = await source.ConnectAsync(parsed, token).ConfigureAwait(false);
             await using var _ = remote.ConfigureAwait(false);
-            var plan = await new FailbackPlanner(admin, remote.Admin, mirror, MirrorPatterns.CreateMatcher)
+            var plan = await new FailbackPlanner(admin, remote.Admin, mirror, MirrorConfig.CompilePatterns)
                 .PlanAsync(remote.Source, remote.Keys, token).ConfigureAwait(false);
             var failback = new Failback(admin, mirror, plan);
             PlanOutput.Reject(plan.Problems);

@@ -1,19 +1,13 @@
+using Barnabas.Broker.Config;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 
-/// <summary>Compiles the lists of patterns in the options of the mirror commands, as the brokers do. Stateless.</summary>
+/// <summary>Validates the lists of patterns in the options of the mirror commands, as the brokers do. Stateless.</summary>
 internal static class MirrorPatterns
 {
     public const string HelpName = "PATTERNS";
-
-    /// <summary>Returns a predicate for whole names. An empty list matches nothing.</summary>
-    public static Predicate<string> CreateMatcher(string patterns)
-    {
-        var matchers = MirrorKeys.SplitPatterns(patterns).Select(pattern => TopicPattern.Compile(pattern).CreateMatcher()).ToList();
-        return name => matchers.Exists(matches => matches(name));
-    }
 
     /// <summary>Validates the value of an option, and returns its predicate.</summary>
     /// <exception cref="ArgumentException">A pattern is invalid.</exception>
@@ -28,6 +22,6 @@ internal static class MirrorPatterns
             }
         }
 
-        return CreateMatcher(patterns);
+        return MirrorConfig.CompilePatterns(patterns);
     }
 }

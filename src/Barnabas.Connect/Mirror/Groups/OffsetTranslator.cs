@@ -51,7 +51,7 @@ internal sealed class OffsetTranslator(TargetLog log, TopicRoute route)
         var result = high = Math.Clamp(high, range.Start, range.End);
         low = Math.Max(low, range.Start);
 
-        // Every record below low precedes the result, and no record lies between high and the result.
+        // Every record below low precedes the result, and there is no record between high and the result.
         while (low < high)
         {
             var middle = high - low < 1000 ? low : low + ((high - low) / 2);

@@ -7,7 +7,7 @@ namespace Barnabas.Connect.Mirror.Groups;
 /// </summary>
 internal readonly record struct CopiedSpan(long FirstOrigin, long LastOrigin, long FirstOffset, long LastOffset, long Count)
 {
-    /// <summary>Whether no other record lies between these records on the target.</summary>
+    /// <summary>Whether the target stores no other record between these records.</summary>
     public bool IsUnbroken => LastOffset - FirstOffset + 1 == Count;
 
     /// <summary>Whether the offsets are consecutive on both sides.</summary>
