@@ -9,15 +9,16 @@ namespace Barnabas.Cluster.Schedules;
 
 /// <summary>
 /// Selects the records that are due for the target or for the check topic, and journals their release under its producer ID. Records that
-/// cannot be delivered are parked instead. Owned by the replica's shard.
+/// cannot be delivered are parked instead. A record that an action of an open transaction names waits for the marker, because the producer
+/// may already know that the transaction is committed. Owned by the replica's shard.
 /// </summary>
 internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier, bool isCheck)
 {
-    private const int MaxRecords = 4096;
+    private const int MaxRecords = 4096, PostponedRecordsPerMs = 256;
     private const long PollMs = 100, ReportAfterMs = 10_000;
 
     private readonly List<ScheduleEntry> _due = [], _undeliverable = [], _postponed = [];
-    private long _producerId = -1;
+    private long _producerId = -1, _scanAtUs = long.MinValue;
     private int _nextSequence;
     private (Uuid TopicId, int Partition) _producerDestination;
     private bool _isAllocating;
@@ -42,6 +43,13 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         if (index.First.TimeMs > nowMs)
         {
             leader.WakeIn(index.First.TimeMs - nowMs);
+            return false;
+        }
+
+        // Each scan steps over all postponed records, so a large number of them must not be scanned after every append.
+        if (leader.Loop.NowUs < _scanAtUs && state.Transactions.HasAction(index.First.Name))
+        {
+            leader.WakeIn(((_scanAtUs - leader.Loop.NowUs) / 1000) + 1);
             return false;
         }
 
@@ -97,6 +105,8 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     {
         TakeDue(state, index, destination);
         var parks = _undeliverable.Count > 0;
+        var nextMs = index.Count > 0 ? index.First.TimeMs : long.MaxValue;
+        _scanAtUs = leader.Loop.DueIn(_postponed.Count / PostponedRecordsPerMs);
 
         // Only a release to the target removes records from the state.
         _postponed.AddRange(_undeliverable);
@@ -109,7 +119,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
 
         if (_due.Count == 0)
         {
-            leader.WakeIn(PollMs);
+            leader.WakeIn(nextMs - leader.Scheduler.NowMs);
             return false;
         }
 
@@ -135,17 +145,22 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         _postponed.Clear();
         while (index.Count > 0 && index.First is var entry && entry.TimeMs <= nowMs && _due.Count + _undeliverable.Count < MaxRecords)
         {
+            if (state.Transactions.HasAction(entry.Name))
+            {
+                _postponed.Add(index.RemoveFirst());
+                continue;
+            }
+
             var isDeliverable = (entry.Traits & ScheduleTraits.Undeliverable) == 0
                 && limits.Accepts(entry.PayloadBytes, (entry.Traits & ScheduleTraits.HasKey) != 0)
                 && !(isCheck && entry.Attempts >= leader.Settings.CheckAttempts);
-            var list = isDeliverable ? _due : state.Transactions.HasAction(entry.Name) ? _postponed : _undeliverable;
-            bytes += list == _postponed ? 0 : limits.GetRecordBytes(entry.PayloadBytes);
+            bytes += limits.GetRecordBytes(entry.PayloadBytes);
             if (bytes > maxBytes && _due.Count + _undeliverable.Count > 0)
             {
                 break;
             }
 
-            list.Add(index.RemoveFirst());
+            (isDeliverable ? _due : _undeliverable).Add(index.RemoveFirst());
         }
     }
 

@@ -34,4 +34,7 @@ internal enum ScheduleBug
 
     /// <summary>A leader forgets that it has dropped waiting records from memory.</summary>
     HorizonIgnored,
+
+    /// <summary>A leader releases a record that an action of an open transaction names.</summary>
+    ReleasedDespiteUncommittedAction,
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules;
@@ -64,13 +65,24 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
                 leader.Post(() => Trim(leader, awaitsCommit: true));
                 break;
             case ScheduleBug.CarriedDespiteUncommittedAction:
-                PrivateField<OpenScheduleTransactions, Dictionary<UInt128, int>>.Get(state.Transactions).Clear();
+                // The records of these names are carried, but never due while a transaction is open.
+                foreach (var name in Enumerable.Range(0, 8).Select(index => Encoding.ASCII.GetBytes($"long{index}")))
+                {
+                    GetActionCounts(state).Remove(state.HashName(name));
+                }
+
+                break;
+            case ScheduleBug.ReleasedDespiteUncommittedAction:
+                GetActionCounts(state).Clear();
                 break;
             case ScheduleBug.HorizonIgnored:
                 PrivateField<WaitingRecords, ScheduleKey>.Set(state.Waiting, ScheduleKey.Infinite);
                 break;
         }
     }
+
+    private static Dictionary<UInt128, int> GetActionCounts(ScheduleState state) =>
+        PrivateField<OpenScheduleTransactions, Dictionary<UInt128, int>>.Get(state.Transactions);
 
     // Each node has its own variant of a producer ID.
     private static byte[] ChangeProducerId(ReadOnlyMemory<byte> batch, long node)

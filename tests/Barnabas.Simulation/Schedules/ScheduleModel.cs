@@ -185,9 +185,11 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                 entry.DueMs == dueMs && !(context?.MaxNowMs < dueMs),
                 $"{_name}: release {release.Offset} at {context?.MaxNowMs} lists {record} as due at {entry.DueMs}; it is due at {dueMs}");
 
+            RequireDecided(record, release);
+
             // A record that the target rejects may still be waiting to be parked.
             var skipped = waiting.TakeWhile(other => other != record)
-                .FirstOrDefault(other => other is { Stage: RecordStage.Waiting, IsLarge: false });
+                .FirstOrDefault(other => other is { Stage: RecordStage.Waiting, IsLarge: false } && !GetUndecidedActions(other).Any());
             Invariant.ReleaseOrder.Require(
                 skipped is null,
                 $"{_name}: release {release.Offset} lists {record}, due at {dueMs}, before {skipped}, due at {skipped?.GetDueMs(delayMs)}");
@@ -200,6 +202,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         foreach (var entry in release)
         {
             var record = Find(entry.OriginalOffset, release.Offset, RecordStage.Held);
+            RequireDecided(record, release);
             Invariant.ChecksCounted.Require(
                 entry.Attempts == record.Attempts && record.Attempts < ScheduleWorld.Settings.CheckAttempts
                     && !(context?.MaxNowMs < record.NextCheckMs),
@@ -208,6 +211,21 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             record.LastCheck = (record.Attempts + 1, record.LastCheck.Stored);
         }
     }
+
+    // A cancel whose commit succeeded before the due time wins. The producer learns of the commit before the marker is written, so a
+    // leader that acts on a record while the marker is missing breaks that promise whenever the marker is late.
+    private void RequireDecided(ModelRecord record, ScheduleRelease release)
+    {
+        var action = GetUndecidedActions(record).FirstOrDefault(each => each.Offset > record.Offset);
+        Invariant.LogOrderDecides.Require(
+            action.Record is null,
+            $"{_name}: release {release.Offset} lists {record}, but the commit of {action.Record} at {action.Offset} may have succeeded");
+    }
+
+    private IEnumerable<(long Offset, TextRecord Record)> GetUndecidedActions(ModelRecord record) => _uncommitted
+        .Where(each => each.Record[ScheduleHeaders.Action] is not (null or ScheduleHeaders.Hold)
+            && (each.Record[ScheduleHeaders.Id] ?? each.Record.Key) == record.Name)
+        .Select(each => (each.Offset, each.Record));
 
     private void EndRelease(ReleaseOutcome outcome, long offset, in RecordBatchHeader header)
     {

@@ -26,6 +26,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
         (ScheduleBug.ClockJumpTrusted, Invariant.NeverEarly),
         (ScheduleBug.AbortedRecordsReleased, Invariant.LogOrderDecides),
         (ScheduleBug.HorizonIgnored, Invariant.ReleaseOrder),
+        (ScheduleBug.ReleasedDespiteUncommittedAction, Invariant.LogOrderDecides),
     ];
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];

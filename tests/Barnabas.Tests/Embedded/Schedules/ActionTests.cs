@@ -59,6 +59,33 @@ public sealed class ActionTests
         Assert.Equal([commits ? "held" : "waiting"], broker.ValuesAfter(Second));
     }
 
+    [Theory]
+    [InlineData("cancel", true, "other"), InlineData("cancel", false, "other a")]
+    [InlineData("replace", true, "other new"), InlineData("replace", false, "other a")]
+    public async Task Due_record_waits_for_the_marker_of_an_action_that_names_it(string action, bool commits, string expected)
+    {
+        await using var broker = await Start();
+        broker.Send(Delayed("a", Second), Delayed("other", 2 * Second));
+        var end = broker.SendInTransaction(new TextRecord("a", "new", $"barnabas.action={action}"));
+        Assert.Equal(["other"], broker.ValuesAfter(2 * Second));
+        await broker.Restart();
+        Assert.Equal(["other"], broker.ValuesAfter(0));
+        end(commits);
+        Assert.Equal(expected.Split(' '), broker.ValuesAfter(0));
+    }
+
+    [Theory]
+    [InlineData("commit"), InlineData("rollback")]
+    public async Task Held_record_is_not_checked_while_its_verdict_waits_for_the_marker(string verdict)
+    {
+        await using var broker = await Start(WithChecks);
+        broker.Send(Held("decided"), Held("other"));
+        var end = broker.SendInTransaction(Action(verdict, "decided"));
+        broker.AssertChecksAfter(6 * Second, count: 1);
+        end(false);
+        broker.AssertChecksAfter(0, count: 2);
+    }
+
     [Fact]
     public async Task Rollback_does_not_drop_a_record_that_was_never_held()
     {
