@@ -22,9 +22,9 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
     {
         foreach (var record in records)
         {
-            // The record may have been cancelled or committed while it was read.
+            // The record may have been cancelled or committed while it was read, and the clock may have jumped.
             if (state.TryFind(record.Entry.OriginalOffset, out var entry) && entry.Location == record.Entry.Location
-                && CanCopy(state, record) && (!parks || entry.Traits == record.Entry.Traits))
+                && CanCopy(state, record) && (parks ? entry.Traits == record.Entry.Traits : !leader.Clock.IsInDoubt))
             {
                 Write(writer, state, record, parks ? Park(entry) : entry);
             }
@@ -51,11 +51,14 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
     private static bool CanCopy(ScheduleState state, in StoredRecord record) =>
         !state.Transactions.HasAction(state.HashName(ScheduleRecord.Parse(record.Parse()).Name));
 
-    private static void Write(ScheduledRecordWriter writer, ScheduleState state, in StoredRecord record, in ScheduleEntry entry)
+    private void Write(ScheduledRecordWriter writer, ScheduleState state, in StoredRecord record, in ScheduleEntry entry)
     {
         var parsed = ScheduleRecord.Parse(record.Parse());
         var isCopy = entry.Location.Offset != entry.OriginalOffset;
-        var appendMs = isCopy && ScheduleJournal.TryReadCarry(parsed.Journal.Span, out var earlier) ? earlier.AppendMs : record.AppendMs;
+        var leadMs = leader.Clock.IsInDoubt ? 0 : leader.Clock.GetLeadMs(entry.OriginalOffset);
+        var appendMs = isCopy && ScheduleJournal.TryReadCarry(parsed.Journal.Span, out var earlier)
+            ? earlier.AppendMs
+            : record.AppendMs - leadMs;
         var isDueByHeaders = parsed.Error is null && parsed.GetDueMs(appendMs, state.Settings.DelayMs) >= entry.DueMs;
         writer.AppendCarried(record.Parse(), new CarriedRecord(
             entry.OriginalOffset, appendMs, isDueByHeaders ? appendMs : entry.DueMs,

@@ -39,7 +39,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
 
         // The ID is requested before anything is due, so that a release does not wait for the controller.
         var hasProducerId = EnsureProducerId();
-        var nowMs = leader.Scheduler.NowMs;
+        var nowMs = leader.Clock.NowMs;
         if (index.First.TimeMs > nowMs)
         {
             leader.WakeIn(index.First.TimeMs - nowMs);
@@ -119,7 +119,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
 
         if (_due.Count == 0)
         {
-            leader.WakeIn(nextMs - leader.Scheduler.NowMs);
+            leader.WakeIn(nextMs - leader.Clock.NowMs);
             return false;
         }
 
@@ -135,7 +135,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     /// <summary>Moves one batch of due entries from the index into the three lists.</summary>
     private void TakeDue(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination)
     {
-        var (limits, nowMs) = (destination.GetLimits(isCheck), leader.Scheduler.NowMs);
+        var (limits, nowMs) = (destination.GetLimits(isCheck), leader.Clock.NowMs);
 
         // Compression can enlarge incompressible records slightly.
         var maxBytes = Math.Min(leader.Journal.MaxBatchBytes, limits.MaxBatchBytes - (limits.MaxBatchBytes / 32));

@@ -78,7 +78,10 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     private void Send(ScheduleRelease release, ScheduleDestination destination)
     {
         IsBusy = true;
-        var (nowMs, count) = (leader.Scheduler.NowMs, 0);
+
+        // The destination's retention starts at this time, so it must not be stale. A destination that rejects it disproves the jump.
+        var nowMs = _error == ErrorCode.InvalidTimestamp ? leader.Clock.NowMs : leader.Loop.NowWallMs;
+        var count = 0;
         ScheduledRecordReader.Run(
             leader,
             reader =>

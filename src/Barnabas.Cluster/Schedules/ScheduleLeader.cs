@@ -28,6 +28,7 @@ internal sealed class ScheduleLeader
     {
         (Scheduler, Settings) = (scheduler, settings);
         Term = Dependencies.BatchPositions.NewTerm();
+        Clock = new ScheduleClock(Replica, loop => Dependencies.GetTrustedMs(loop));
         _timer = new LoopTimer(Loop, Wake);
         _run = new ActionTask(Run);
         Journal = new ScheduleJournalWriter(this);
@@ -45,6 +46,8 @@ internal sealed class ScheduleLeader
     public long Term { get; }
 
     public ScheduleSettings Settings { get; private set; }
+
+    public ScheduleClock Clock { get; }
 
     public ScheduleJournalWriter Journal { get; }
 
@@ -133,6 +136,11 @@ internal sealed class ScheduleLeader
         }
 
         SleepMs = MaxSleepMs;
+        if (Clock.Advance())
+        {
+            _loader.Reset();
+        }
+
         _loader.Advance();
         if (State is { } state)
         {
@@ -183,7 +191,7 @@ internal sealed class ScheduleLeader
         var firstMs = Math.Min(
             Math.Min(state.Waiting.FirstKey.TimeMs, releasing?.FirstDueMs ?? long.MaxValue),
             state.Held.Count > 0 ? state.Held.First.TimeMs : long.MaxValue);
-        var nowMs = Scheduler.NowMs;
+        var nowMs = Clock.NowMs;
         return new ScheduleStatus(
             state.Waiting.Count + (releasing?.Count ?? 0), state.Held.Count - state.ParkedCount, state.ParkedCount,
             nowMs - Math.Min(nowMs, firstMs), Scheduler.ReleasedCount);

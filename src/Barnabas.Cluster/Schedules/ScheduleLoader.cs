@@ -63,7 +63,10 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
             return;
         }
 
-        var state = State?.Continue(_logStartOffset) ?? new ScheduleState(leader.Settings, _logStartOffset, leader.Dependencies.NameSeed);
+        var state = State?.Continue(_logStartOffset) ?? new ScheduleState(leader.Settings, _logStartOffset, leader.Dependencies.NameSeed)
+        {
+            GetClockLeadMs = leader.Clock.GetLeadMs,
+        };
         _replay = new Replay(new ScheduleMemory.Account(leader.Dependencies.Memory, state));
         if (State is null && _logStartOffset == leader.Replica.Log.LogEndOffset)
         {

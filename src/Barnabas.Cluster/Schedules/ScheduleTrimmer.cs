@@ -19,6 +19,17 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
     /// <summary>Copies the next survivors, or plans the next trimming when it is time. Returns whether a copy has started.</summary>
     public bool TryStart(ScheduleState state)
     {
+        // A copy fixes its record's times, which must wait until it is known whether the clock is correct.
+        if (leader.Clock.IsInDoubt)
+        {
+            return false;
+        }
+
+        if (leader.Clock.WasCorrected)
+        {
+            PlanCorrections(state);
+        }
+
         if (_survivors.Count == 0 && _deletion is null && (_hasCopied || leader.Loop.NowUs >= _planAtUs))
         {
             Plan(state);
@@ -93,6 +104,16 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
             _survivors.AddRange(TrimPlan.ListEntries(state, plan.CarryOffset).Select(entry => entry.OriginalOffset));
             _survivors.Sort(static (left, right) => right.CompareTo(left));
         }
+    }
+
+    /// <summary>Lists the records whose stored times may come from a jump that was undone, so that other leaders are not late.</summary>
+    private void PlanCorrections(ScheduleState state)
+    {
+        leader.Clock.WasCorrected = false;
+        _survivors.Clear();
+        _survivors.AddRange(TrimPlan.ListEntries(state, long.MaxValue)
+            .Where(entry => entry is { AwaitsOutcome: true, IsParked: false } || leader.Clock.GetLeadMs(entry.Location.Offset) > 0)
+            .Select(entry => entry.OriginalOffset).OrderDescending());
     }
 
     /// <summary>

@@ -32,9 +32,6 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
 
     internal long ReleasedCount { get; set; }
 
-    /// <summary>The time for append timestamps and releases.</summary>
-    internal long NowMs => dependencies.GetTrustedMs(replica.Shard.Loop);
-
     /// <summary>Ends a backoff early, because the metadata has changed.</summary>
     public void RetryNow() => Volatile.Read(ref _leader)?.RetryNow();
 
@@ -66,13 +63,14 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
         }
 
         // The batch is stamped here, and not when its request arrived, so that no record is due before one that was already released.
-        var nowMs = NowMs;
+        var nowMs = replica.Shard.Loop.NowWallMs;
         if (part.Origin == AppendOrigin.Client && !Validate(part, settings, nowMs))
         {
             return false;
         }
 
         BatchStamp.SetMaxTimestamp(part.Batch.Span, TimestampType.LogAppendTime, nowMs);
+        _leader?.Clock.OnStamped();
         return true;
     }
 

@@ -42,6 +42,9 @@ public sealed class ScheduleState : IDisposable
     /// <summary>The name of the only records to keep, so that a search by name needs one replay. Null keeps all records.</summary>
     public byte[]? OnlyName { get; init; }
 
+    /// <summary>Returns how much to subtract from the append time at an offset, because the clock had jumped. Null means 0.</summary>
+    public Func<long, long>? GetClockLeadMs { get; init; }
+
     /// <summary>The offset after the last applied batch.</summary>
     public long NextOffset { get; private set; }
 
@@ -75,12 +78,10 @@ public sealed class ScheduleState : IDisposable
     /// Creates an empty state for another replay, which skips the records that this state shows to be gone and so reaches a later horizon.
     /// Records that the caller has removed from <see cref="WaitingRecords.Next"/> in key order also count as gone.
     /// </summary>
-    public ScheduleState Continue(long logStartOffset) =>
-        new(Settings, logStartOffset, _nameSeed, new ScheduleFloor(Waiting.FirstKey, NextOffset), _journalFloor) { OnlyName = OnlyName };
+    public ScheduleState Continue(long logStartOffset) => CreateEmpty(logStartOffset, new ScheduleFloor(Waiting.FirstKey, NextOffset));
 
     /// <summary>Creates an empty state to repeat an unfinished replay from a later start. It skips the same records.</summary>
-    public ScheduleState Restart(long logStartOffset) =>
-        new(Settings, logStartOffset, _nameSeed, _floor, _journalFloor) { OnlyName = OnlyName };
+    public ScheduleState Restart(long logStartOffset) => CreateEmpty(logStartOffset, _floor);
 
     /// <summary>Returns the value of <see cref="ScheduleEntry.Name"/> for a name.</summary>
     public UInt128 HashName(OptionalBytes name) => name.HasValue ? XxHash128.HashToUInt128(name.Span, _nameSeed) | 1 : 0;
@@ -126,8 +127,12 @@ public sealed class ScheduleState : IDisposable
         Transactions.Dispose();
     }
 
+    private ScheduleState CreateEmpty(long logStartOffset, ScheduleFloor floor) =>
+        new(Settings, logStartOffset, _nameSeed, floor, _journalFloor) { OnlyName = OnlyName, GetClockLeadMs = GetClockLeadMs };
+
     private void ApplyRecords(ReadOnlySpan<byte> records, in RecordBatchHeader header)
     {
+        var appendMs = header.MaxTimestamp - (GetClockLeadMs?.Invoke(header.BaseOffset) ?? 0);
         var reader = new RecordReader(records, header.RecordCount);
         for (var position = 0; reader.TryRead(out var record); position = reader.Position)
         {
@@ -140,18 +145,18 @@ public sealed class ScheduleState : IDisposable
 
             if (!header.IsControl)
             {
-                ApplyRecord(new StoredRecord(record, records[position..reader.Position], offset, position), header);
+                ApplyRecord(new StoredRecord(record, records[position..reader.Position], offset, position), header, appendMs);
             }
             else if (ControlRecords.TryReadType(record.Key, out var type) && type is ControlRecordType.Commit or ControlRecordType.Abort)
             {
-                EndTransaction(header.ProducerId, type == ControlRecordType.Commit, new Moment(offset, header.MaxTimestamp));
+                EndTransaction(header.ProducerId, type == ControlRecordType.Commit, new Moment(offset, appendMs));
             }
         }
     }
 
-    private void ApplyRecord(in StoredRecord record, in RecordBatchHeader header)
+    private void ApplyRecord(in StoredRecord record, in RecordBatchHeader header, long appendMs)
     {
-        var now = new Moment(record.Offset, header.MaxTimestamp);
+        var now = new Moment(record.Offset, appendMs);
         ref readonly var parsed = ref record.Parsed;
         if (parsed.Journal.HasValue && !header.HasProducerId && TryApplyJournal(record, now))
         {

@@ -26,7 +26,14 @@ internal sealed class ModelRecord(long offset, TextRecord content, long appendMs
 {
     public long Offset { get; } = offset;
 
-    public long AppendMs { get; } = appendMs;
+    /// <summary>The stored time from which a delay is counted.</summary>
+    public long AppendMs { get; set; } = appendMs;
+
+    /// <summary>The clocks of the leader that appended the record, unless it crashed or has corrected the time since.</summary>
+    public LeaderContext? Appender { get; set; }
+
+    /// <summary>By how much the record's stored times may be ahead of the time that their leader believed.</summary>
+    public long DoubtMs { get; set; }
 
     /// <summary>The record as it was produced, with the ID that parking may have added.</summary>
     public TextRecord Content { get; set; } = content;
@@ -70,10 +77,16 @@ internal sealed class ModelRecord(long offset, TextRecord content, long appendMs
     /// <summary>Whether the target has rejected a release of the record. It may have stored an earlier attempt of that release.</summary>
     public bool WasRejected { get; set; }
 
-    /// <summary>Returns the earliest time of the release.</summary>
-    public long GetDueMs(long defaultDelayMs) => Math.Max(NotBeforeMs, Content.GetNumber(ScheduleHeaders.DeliverAt)
-        ?? AppendMs + (Content.GetNumber(ScheduleHeaders.DelayMs)
-            ?? Content[ScheduleHeaders.DelayLevel] switch { "1" => 1_000, "2" => 5_000, _ => defaultDelayMs }));
+    /// <summary>Returns the due time by the stored times.</summary>
+    public long GetDueMs(long defaultDelayMs) => Math.Max(NotBeforeMs, GetRequestedMs(AppendMs, defaultDelayMs));
+
+    /// <summary>Returns the time that the headers request, if the record was appended at the given time.</summary>
+    public long GetRequestedMs(long appendedAtMs, long defaultDelayMs) => Content.GetNumber(ScheduleHeaders.DeliverAt)
+        ?? appendedAtMs + (Content.GetNumber(ScheduleHeaders.DelayMs)
+            ?? Content[ScheduleHeaders.DelayLevel] switch { "1" => 1_000, "2" => 5_000, _ => defaultDelayMs });
+
+    /// <summary>Whether a leader's time equals a stored time, or is earlier only by what that leader may have distrusted.</summary>
+    public bool Matches(long leaderMs, long storedMs) => leaderMs <= storedMs && leaderMs >= storedMs - DoubtMs;
 
     /// <inheritdoc/>
     public override string ToString() =>

@@ -1,4 +1,6 @@
 using System.Text;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 using Barnabas.Simulation.Checkers;
@@ -10,7 +12,14 @@ namespace Barnabas.Simulation.Schedules;
 /// <param name="MaxNowMs">The latest time that the leader may believe.</param>
 /// <param name="PeakNowMs">The latest time that the leader may have believed so far.</param>
 /// <param name="DefaultDelayMs">The default delay in the leader's configuration.</param>
-internal sealed record LeaderContext(long MaxNowMs, long PeakNowMs, long DefaultDelayMs);
+/// <param name="MinNowMs">The earliest time that the leader may believe.</param>
+/// <param name="WallMs">The time of the host's wall clock.</param>
+/// <param name="Replica">Identifies the leader's process.</param>
+internal sealed record LeaderContext(long MaxNowMs, long PeakNowMs, long DefaultDelayMs, long MinNowMs, long WallMs, Replica Replica)
+{
+    /// <summary>The largest jump that the leader may distrust.</summary>
+    public long DoubtMs => WallMs - MinNowMs > AgeClock.MaxStepMs ? WallMs - MinNowMs + 1 : 0;
+}
 
 /// <summary>
 /// Replays the whole committed log of one schedule partition without any limit, and checks each decision of the leaders against the
@@ -20,11 +29,15 @@ internal sealed record LeaderContext(long MaxNowMs, long PeakNowMs, long Default
 /// <param name="events">Counts the events that a campaign must cover.</param>
 internal sealed class ScheduleModel(int partition, FaultCounts events)
 {
+    // The simulator reads a host's clock at the end of the step in which its leader read it.
+    private const long StepMs = 1_000;
+
     private readonly string _name = $"{ScheduleWorld.Schedule}-{partition}";
     private readonly Dictionary<long, ModelRecord> _all = [];
     private readonly List<ModelRecord> _live = [];
     private readonly List<(long ProducerId, long Offset, TextRecord Record)> _uncommitted = [];
     private int _releasedCount, _releaseEpoch;
+    private LeaderContext? _context;
 
     /// <summary>Raised when a record is parked.</summary>
     public event Action<ModelRecord>? Parked;
@@ -53,9 +66,10 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
     public void Apply(in RecordBatchHeader header, List<TextRecord> records, LeaderContext? context)
     {
         var (offset, nowMs) = (header.BaseOffset, header.MaxTimestamp);
+        _context = context;
         Invariant.NeverEarly.Require(
-            context is null || nowMs <= context.MaxNowMs,
-            $"{_name}: batch {offset} has the time {nowMs}, but its leader must not believe a time after {context?.MaxNowMs}");
+            context is null || nowMs <= context.WallMs + 1,
+            $"{_name}: batch {offset} has the time {nowMs}, but its leader's clock shows {context?.WallMs}");
         foreach (var record in records)
         {
             if (header.IsControl)
@@ -95,6 +109,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             {
                 Stage = action == ScheduleHeaders.Hold ? RecordStage.Held : RecordStage.Waiting,
                 IsUncommitted = header.IsTransactional,
+                Appender = _context,
+                DoubtMs = _context?.DoubtMs ?? 0,
                 NextCheckMs = nowMs + ScheduleWorld.Settings.CheckAfterMs,
             });
         }
@@ -115,6 +131,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                 case (ScheduleHeaders.Commit, RecordStage.Held or RecordStage.Parked):
                     events.Add(record.Stage == RecordStage.Held ? ScheduleEvents.Committed : ScheduleEvents.Unparked);
                     (record.Stage, record.Attempts) = (RecordStage.Waiting, 0);
+                    AddDoubt(record);
                     record.NotBeforeMs = record.IsUncommitted ? record.NotBeforeMs : Math.Max(record.NotBeforeMs, nowMs);
                     break;
             }
@@ -134,6 +151,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             if (_all.TryGetValue(offset, out var record))
             {
                 record.IsUncommitted = false;
+                AddDoubt(record);
                 record.NotBeforeMs = Math.Max(record.NotBeforeMs, nowMs);
                 record.NextCheckMs = nowMs + ScheduleWorld.Settings.CheckAfterMs;
                 if (!isCommit)
@@ -180,15 +198,16 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         foreach (var entry in release)
         {
             var record = Find(entry.OriginalOffset, release.Offset, RecordStage.Waiting);
-            var dueMs = record.GetDueMs(delayMs);
+            var (dueMs, storedMs) = (entry.DueMs, record.GetDueMs(delayMs));
             Invariant.NeverEarly.Require(
-                entry.DueMs == dueMs && !(context?.MaxNowMs < dueMs),
-                $"{_name}: release {release.Offset} at {context?.MaxNowMs} lists {record} as due at {entry.DueMs}; it is due at {dueMs}");
-
+                record.Matches(dueMs, storedMs) && !(context?.MaxNowMs < dueMs),
+                $"{_name}: release {release.Offset} at {context?.MaxNowMs} lists {record} as due at {dueMs}; it is due at {storedMs}");
+            RequireFullDelay(record, release, context);
             RequireDecided(record, release);
 
             // A record that the target rejects may still be waiting to be parked.
-            var skipped = waiting.TakeWhile(other => other != record)
+            var skipped = waiting
+                .TakeWhile(other => new ScheduleKey(other.GetDueMs(delayMs), other.Offset).IsBefore(new ScheduleKey(dueMs, record.Offset)))
                 .FirstOrDefault(other => other is { Stage: RecordStage.Waiting, IsLarge: false } && !GetUndecidedActions(other).Any());
             Invariant.ReleaseOrder.Require(
                 skipped is null,
@@ -205,12 +224,27 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             RequireDecided(record, release);
             Invariant.ChecksCounted.Require(
                 entry.Attempts == record.Attempts && record.Attempts < ScheduleWorld.Settings.CheckAttempts
-                    && !(context?.MaxNowMs < record.NextCheckMs),
+                    && !(context?.MaxNowMs < record.NextCheckMs - record.DoubtMs),
                 $"{_name}: release {release.Offset} at {context?.MaxNowMs} has check {entry.Attempts + 1} of {record}, "
                     + $"but check {record.Attempts + 1} is due at {record.NextCheckMs}");
             record.LastCheck = (record.Attempts + 1, record.LastCheck.Stored);
         }
     }
+
+    // A clock correction never shortens a delay, whichever time the leaders stored. The delay has passed on the wall clock, or on the clock
+    // that one process believed from the append to the release.
+    private void RequireFullDelay(ModelRecord record, ScheduleRelease release, LeaderContext? context)
+    {
+        if (context is not null && record.Appender is { } appender)
+        {
+            var appendMs = appender.Replica == context.Replica ? appender.MinNowMs : appender.WallMs;
+            Invariant.NeverEarly.Require(
+                context.MaxNowMs + StepMs >= record.GetRequestedMs(appendMs, context.DefaultDelayMs),
+                $"{_name}: release {release.Offset} at {context.MaxNowMs} lists {record}, but the clock showed {appendMs} at its append");
+        }
+    }
+
+    private void AddDoubt(ModelRecord record) => record.DoubtMs = Math.Max(record.DoubtMs, _context?.DoubtMs ?? 0);
 
     // A cancel whose commit succeeded before the due time wins. The producer learns of the commit before the marker is written, so a
     // leader that acts on a record while the marker is missing breaks that promise whenever the marker is late.
@@ -258,6 +292,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                     outcome == ReleaseOutcome.Sent && record.LastCheck.Stored == record.Attempts + 1,
                     $"{_name}: check {record.Attempts + 1} of {record} ends as {outcome}; the topic has check {record.LastCheck.Stored}");
                 events.Add(ScheduleEvents.Checked);
+                AddDoubt(record);
                 (record.Attempts, record.NextCheckMs) = (record.Attempts + 1, header.MaxTimestamp + ScheduleWorld.Settings.CheckIntervalMs);
             }
         }
@@ -277,12 +312,14 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         }
 
         var dueMs = record.GetDueMs(context?.DefaultDelayMs ?? 0);
+        ApplyCorrection(record, carried.AppendMs, offset, context);
         record.NotBeforeMs = carried.NotBeforeMs;
         Invariant.ReleasedOnce.Require(
-            copy.IsSame(record.Content) && carried.AppendMs == record.AppendMs
-                && (context is null || record.GetDueMs(context.DefaultDelayMs) == dueMs)
-                && (stage != RecordStage.Held || (carried.Attempts, carried.NextCheckMs) == (record.Attempts, record.NextCheckMs)),
+            copy.IsSame(record.Content) && (context is null || record.Matches(record.GetDueMs(context.DefaultDelayMs), dueMs))
+                && (stage != RecordStage.Held
+                    || (carried.Attempts == record.Attempts && record.Matches(carried.NextCheckMs, record.NextCheckMs))),
             $"{_name}: copy {offset} is {copy} with {carried}, but the original is {record}, due at {dueMs}, check {record.Attempts}");
+        record.NextCheckMs = stage == RecordStage.Held ? carried.NextCheckMs : record.NextCheckMs;
         if (isParking)
         {
             // The clock may jump back between the decision to park a record and the append of its copy.
@@ -300,13 +337,29 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         }
     }
 
+    // Only the leader that distrusted a jump may remove it from a stored time, and only after its clock has gone back.
+    private void ApplyCorrection(ModelRecord record, long appendMs, long offset, LeaderContext? context)
+    {
+        if (appendMs == record.AppendMs)
+        {
+            return;
+        }
+
+        Invariant.NeverEarly.Require(
+            record.Matches(appendMs, record.AppendMs)
+                && (context is null || (context.Replica == record.Appender?.Replica && context.WallMs <= context.MaxNowMs + 1)),
+            $"{_name}: copy {offset} at {context?.WallMs} changes the append time of {record} to {appendMs}");
+        record.AppendMs = appendMs;
+        record.Appender = null;
+    }
+
     private void VerifyParking(ModelRecord record, long offset, long nowMs)
     {
         if (record.Stage == RecordStage.Held)
         {
             events.Add(ScheduleEvents.ParkedUnresolved);
             Invariant.ChecksCounted.Require(
-                record.Attempts == ScheduleWorld.Settings.CheckAttempts && nowMs >= record.NextCheckMs,
+                record.Attempts == ScheduleWorld.Settings.CheckAttempts && nowMs >= record.NextCheckMs - record.DoubtMs,
                 $"{_name}: copy {offset} at {nowMs} parks {record}, with {record.Attempts} checks and time until {record.NextCheckMs}");
         }
         else

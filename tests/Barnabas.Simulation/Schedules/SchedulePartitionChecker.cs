@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules;
 using Barnabas.Protocol.Records;
@@ -44,7 +45,8 @@ internal sealed class SchedulePartitionChecker
 
         // The first replica to show a record is the leader that appended it, unless that leader crashed and has restarted since.
         var context = _seenEnds.TryGetValue(replica, out var seenEnd) && replica.State.Config.Schedule is { } settings
-            ? new LeaderContext(host.TrustedTime.MaxMs, host.TrustedTime.PeakMs, settings.DelayMs)
+            ? new LeaderContext(host.TrustedTime.MaxMs, host.TrustedTime.PeakMs, settings.DelayMs, host.TrustedTime.MinMs,
+                host.Clock.WallMs, replica)
             : null;
         for (var offset = Math.Max(seenEnd, _end); offset < view.LogEndOffset; offset++)
         {
@@ -109,6 +111,12 @@ internal sealed class SchedulePartitionChecker
     /// <summary>Describes a log that is much larger than its live records, or returns null.</summary>
     public string? FindWaste()
     {
+        // A leader does not trim while it distrusts its clock.
+        if (FindLeader() is var (host, _) && host.Clock.WallMs - host.TrustedTime.MinMs > AgeClock.MaxStepMs)
+        {
+            return null;
+        }
+
         // A copy has a batch header and a journal header, and only whole segments are trimmed.
         var liveBytes = Model.Live.Sum(record => TextRecord.Encode([record.Content], new BatchOptions(), 0).Length + 50);
         var bytes = _log.Where(batch => batch.LastOffset >= _start).Sum(batch => batch.Bytes.Length);

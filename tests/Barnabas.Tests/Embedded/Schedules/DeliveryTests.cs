@@ -236,6 +236,45 @@ public sealed class DeliveryTests
         Assert.Equal(["before", "during"], broker.ValuesAfter(1));
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Delay_that_starts_after_a_clock_jump_keeps_its_length_when_the_jump_is_believed(bool restarts)
+    {
+        await using var broker = await Start($"{WithChecks} barnabas.schedule.check.after.ms={90 * Minute}");
+        var startMs = broker.NowMs;
+        broker.Settle();
+        broker.Time.Jump(TimeSpan.FromHours(2));
+        broker.Settle(trustedMs: startMs);
+        broker.Send(Delayed("delayed", 90 * Minute), Held("held"), Delayed("now", 0));
+        Assert.Equal(broker.NowMs, Assert.Single(broker.Settle(trustedMs: startMs)).TimestampMs);
+        if (restarts)
+        {
+            await broker.Restart();
+        }
+
+        Assert.Equal(["now"], broker.ValuesAfter((90 * Minute) - 1));
+        broker.AssertChecksAfter(0, count: 0);
+        Assert.Equal(["now", "delayed"], broker.ValuesAfter(1));
+        broker.AssertChecksAfter(0, count: 1);
+    }
+
+    [Fact]
+    public async Task Clock_jump_that_was_undone_postpones_no_record_after_a_restart()
+    {
+        await using var broker = await Start();
+        var startMs = broker.NowMs;
+        broker.Settle();
+        broker.Time.Jump(TimeSpan.FromDays(365));
+        broker.Settle(trustedMs: startMs);
+        broker.Send(Delayed("during", Hour));
+        broker.Time.Jump(TimeSpan.FromDays(-365));
+        broker.Settle();
+        Polling.Until(() => broker.Read(Later).Count(record => record.Key == "during") == 2, "the corrected copy");
+        await broker.Restart();
+        Assert.Empty(broker.ValuesAfter(Hour - 1));
+        Assert.Equal(["during"], broker.ValuesAfter(1));
+    }
+
     [Fact]
     public async Task Backward_clock_jump_postpones_a_record_and_repeats_none()
     {
