@@ -86,6 +86,9 @@ public sealed record LogConfig
     /// <summary>The settings of a schedule topic, or null for any other topic.</summary>
     public ScheduleSettings? Schedule { get; init; }
 
+    /// <summary>Whether a deletion must be on disk before it is acknowledged, because it cancels the deleted records.</summary>
+    public bool NeedsDurableLogStart => Schedule is not null;
+
     /// <summary>The settings of a topic that is or was a mirror topic, or null for any other topic.</summary>
     public MirrorTopicSettings? Mirror { get; init; }
 

@@ -22,10 +22,16 @@ public sealed class Checkpoints(
 
     public void WriteRecoveryPoints() => Write(ref _recoveryPoints, directory.RecoveryPoints, replica => replica.Log.RecoveryPoint);
 
-    /// <summary>Writes the log start offsets that are not at a segment boundary.</summary>
-    public void WriteLogStarts() => Write(
-        ref _logStarts, directory.LogStarts,
-        replica => replica.View is var view && view.LogStartOffset > view.FirstSegmentOffset ? view.LogStartOffset : null);
+    /// <summary>
+    /// Writes the log start offsets that are not at a segment boundary. Those that must be durable are always written, because a crash can
+    /// restore a deleted segment.
+    /// </summary>
+    public void WriteLogStarts() => Write(ref _logStarts, directory.LogStarts, replica =>
+    {
+        var view = replica.View;
+        var impliedOffset = replica.State.Config.NeedsDurableLogStart ? 0 : view.FirstSegmentOffset;
+        return view.LogStartOffset > impliedOffset ? view.LogStartOffset : null;
+    });
 
     public void WriteHighWatermarks() => Write(ref _highWatermarks, directory.HighWatermarks, replica => replica.View.HighWatermark);
 

@@ -161,6 +161,18 @@ public sealed class LogMaintenance
     /// <summary>Writes the recovery points before any job that is queued after this call. Thread-safe.</summary>
     public void WriteRecoveryPoints() => Post(() => Guard(_disk.WriteRecoveryPoints));
 
+    /// <summary>Writes the log start offsets. <paramref name="done"/> receives whether that succeeded. Thread-safe.</summary>
+    internal void WriteLogStarts(Action<bool> done) => Post(() =>
+    {
+        var isWritten = false;
+        Guard(() =>
+        {
+            _disk.WriteLogStarts();
+            isWritten = true;
+        });
+        done(isWritten);
+    });
+
     /// <summary>Schedules a write of the cleaner checkpoint. Thread-safe.</summary>
     public void WriteCleanerOffsets() => Post(() => Guard(_disk.WriteCleanerOffsets));
 

@@ -11,11 +11,14 @@ internal sealed class ParkedDeletions(Replica replica)
 {
     private readonly List<ParkedDeletion> _parked = [];
 
+    // Below min.insync.replicas, a replica that is offline now may be the next leader.
+    private bool IsDurable => replica.Flushes.IsLogStartStored && (replica.State.HasMinIsr || !replica.State.Config.NeedsDurableLogStart);
+
     /// <summary>Responds when all live followers have reached the offset, or after the timeout.</summary>
     public void Add(ParkedDeletion deletion, int timeoutMs)
     {
         replica.Shard.Loop.CheckOwned();
-        if (GetLowWatermark(deletion) is var start && start >= deletion.Offset)
+        if (GetLowWatermark(deletion) is var start && start >= deletion.Offset && IsDurable)
         {
             deletion.Respond(ErrorCode.None, start);
             return;
@@ -35,7 +38,7 @@ internal sealed class ParkedDeletions(Replica replica)
     {
         for (var i = _parked.Count - 1; i >= 0; i--)
         {
-            if (GetLowWatermark(_parked[i]) is var start && start >= _parked[i].Offset)
+            if (GetLowWatermark(_parked[i]) is var start && start >= _parked[i].Offset && IsDurable)
             {
                 Complete(i, ErrorCode.None, start);
             }

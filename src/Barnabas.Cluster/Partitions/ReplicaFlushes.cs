@@ -24,6 +24,11 @@ internal sealed class ReplicaFlushes(Replica replica)
     public long StoredEndOffset =>
         UnflushedCount > Config.MaxUnflushedRecords ? Math.Min(Log.DurableEndOffset, Log.LogEndOffset) : Log.LogEndOffset;
 
+    /// <summary>Whether the log start offset is as durable as the topic requires.</summary>
+    public bool IsLogStartStored => !Config.NeedsDurableLogStart || LogStart.IsStored;
+
+    private DurableLogStart LogStart => field ??= new DurableLogStart(replica);
+
     private PartitionLog Log => replica.Log;
 
     private LogConfig Config => replica.State.Config;
@@ -37,6 +42,7 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// </summary>
     public void FlushIfNeeded()
     {
+        _isDue |= Config.NeedsDurableLogStart && LogStart.Advance();
         var isAwaited = UnflushedCount > Config.MaxUnflushedRecords;
         if (isAwaited && Log.IsFlushedByJournalSync && !Log.HasStaged)
         {

@@ -81,9 +81,10 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         }
 
         Records = default;
-        if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < replica.Log.LogEndOffset)
+        var awaitsFlush = replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < replica.Log.LogEndOffset;
+        if (Error == ErrorCode.None && (awaitsFlush || !replica.Flushes.IsLogStartStored))
         {
-            // The next fetch offset confirms that all earlier records are on disk, so wait for the flush.
+            // The next fetch confirms that all earlier records, or the log start offset, are on disk.
             Requested = FollowerPosition.From(replica);
             (Diverging, ResetsLog) = (null, false);
             Error = ErrorCode.ReplicaNotAvailable;

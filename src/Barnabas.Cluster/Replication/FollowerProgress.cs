@@ -108,6 +108,12 @@ internal sealed class FollowerProgress(Replica replica)
             return false;
         }
 
+        // As the next leader, a follower that has missed a deletion would act on the deleted records.
+        if (replica.State.Config.NeedsDurableLogStart && GetStartOffset(followerId) < view.LogStartOffset)
+        {
+            return false;
+        }
+
         _joining.Add(followerId);
         return true;
     }

@@ -93,6 +93,9 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
             {
                 IsBusy = false;
 
+                // A copy would revive a record that DeleteRecords has removed since it was read.
+                records.RemoveAll(record => record.Entry.Location.Offset < leader.Replica.View.LogStartOffset);
+
                 // If the state has been replaced, the reason for the copy may be gone, so the next decision starts over.
                 if (!isRead || (leader.State == state && !tryAppend(state!, records)))
                 {

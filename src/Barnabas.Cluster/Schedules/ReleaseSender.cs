@@ -139,7 +139,10 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     private void OnResponse(ScheduleRelease release, ScheduleDestination destination, int count, ErrorCode error)
     {
         (IsBusy, _error) = (false, error);
-        if (error is ErrorCode.None or ErrorCode.DuplicateSequenceNumber)
+
+        // After DeleteRecords has shortened the batch, the destination does not recognize it as the retry of an attempt that it has stored.
+        var wasStoredInFull = error == ErrorCode.OutOfOrderSequenceNumber && count < release.Count;
+        if (error is ErrorCode.None or ErrorCode.DuplicateSequenceNumber || wasStoredInFull)
         {
             End(release, ReleaseOutcome.Sent, count);
             return;

@@ -46,6 +46,12 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
             StopLeading();
         }
 
+        // After a move between directories, the new directory's checkpoint lacks the log start offset.
+        if (replica.Failure is null && !replica.Flushes.IsLogStartStored)
+        {
+            replica.Touch();
+        }
+
         _leaderEpoch = state.LeaderEpoch;
         if (leads)
         {

@@ -123,6 +123,21 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
         Assert.Equal(["later offset", "earlier offset", "last"], await SendAndRead("last"));
     }
 
+    [Fact]
+    public async Task Purge_is_on_the_disk_of_every_replica_when_it_is_acknowledged()
+    {
+        await CreateTopics(targetNode: 2);
+        await Send("purged");
+        await _admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [Schedule] = -1 });
+        var checkpoints = Directory.GetFiles(_cluster.DataDirectory, "log-start-offset-checkpoint", SearchOption.AllDirectories);
+        Assert.Equal(3, checkpoints.Count(path => File.ReadAllLines(path).Contains($"{Later} 0 1")));
+        int[] nodes = [1, 2, 3];
+        await Task.WhenAll(nodes.Select(node => _cluster.KillAsync(node)));
+        await Task.WhenAll(nodes.Select(_cluster.RestartAsync));
+        await MakeDue();
+        Assert.Equal(["last"], await SendAndRead("last"));
+    }
+
     private async Task CreateTopics(int targetNode)
     {
         _targetNode = targetNode;

@@ -203,6 +203,15 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public async Task DeleteRecords_is_checkpointed_before_the_response()
+    {
+        await using var broker = await Start();
+        broker.Send(Delayed("purged", Hour));
+        await broker.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(Later, 0)] = -1 });
+        Assert.Contains($"{Later} 0 1", await File.ReadAllLinesAsync(Path.Join(broker.Data, "log-start-offset-checkpoint")));
+    }
+
+    [Fact]
     public async Task Forward_clock_jump_is_believed_only_after_an_hour()
     {
         await using var broker = await Start();

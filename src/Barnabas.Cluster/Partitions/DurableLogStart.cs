@@ -1,0 +1,61 @@
+using Barnabas.Base.Loops;
+
+namespace Barnabas.Cluster.Partitions;
+
+/// <summary>
+/// Checkpoints a replica's log start offset as soon as it changes. The log is flushed first, because its end may have the only other
+/// copies of the deleted records. Owned by the partition's shard.
+/// </summary>
+internal sealed class DurableLogStart(Replica replica)
+{
+    private const long RetryMs = 500;
+
+    private long _storedOffset;
+    private (long StartOffset, long EndOffset)? _pending;
+    private bool _isWriting;
+
+    /// <summary>Whether the current log start offset survives a crash.</summary>
+    public bool IsStored => _storedOffset == replica.View.LogStartOffset;
+
+    /// <summary>Takes the next step at the end of a turn. Returns whether it waits for a flush of the log.</summary>
+    public bool Advance()
+    {
+        if (_isWriting || (_pending is null && IsStored))
+        {
+            return false;
+        }
+
+        var log = replica.Log;
+        _pending ??= (replica.View.LogStartOffset, log.LogEndOffset);
+        if (log.DurableEndOffset < Math.Min(_pending.Value.EndOffset, log.LogEndOffset))
+        {
+            return true;
+        }
+
+        _isWriting = true;
+        replica.Shard.Maintenance.WriteLogStarts(isWritten => replica.Shard.Loop.Post(new ActionTask(() => OnWritten(isWritten))));
+        return false;
+    }
+
+    private void OnWritten(bool isWritten)
+    {
+        if (!isWritten)
+        {
+            new LoopTimer(replica.Shard.Loop, EndWrite).Set(RetryMs);
+            return;
+        }
+
+        _storedOffset = _pending!.Value.StartOffset;
+        EndWrite();
+    }
+
+    private void EndWrite()
+    {
+        _pending = null;
+        _isWriting = false;
+        if (replica.Failure is null)
+        {
+            replica.Touch();
+        }
+    }
+}
