@@ -4,6 +4,7 @@ using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Metadata;
@@ -41,8 +42,8 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
             request, ApiTable.Get((ApiKey)request.Schema.Key!).LatestStable, TimeoutMs,
             (error, response) => Post(() => done(response, error)));
 
-    /// <summary>Sets keys of a resource. <paramref name="done"/> receives an error message, or null.</summary>
-    public void SetConfigs(ConfigResource resource, IEnumerable<KeyValuePair<string, string>> values, Action<string?> done) =>
+    /// <summary>Sets keys of a resource, and deletes those with the value null. <paramref name="done"/> receives any error.</summary>
+    public void SetConfigs(ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> values, Action<string?> done) =>
         SendToController<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest
             {
@@ -51,8 +52,11 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
                     new()
                     {
                         ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
-                        Configs = [.. values.Select(value =>
-                            new IncrementalAlterConfigsRequest.AlterableConfig { Name = value.Key, Value = value.Value })],
+                        Configs = [.. values.Select(value => new IncrementalAlterConfigsRequest.AlterableConfig
+                        {
+                            Name = value.Key, Value = value.Value,
+                            ConfigOperation = (sbyte)(value.Value is null ? ConfigChangeKind.Delete : ConfigChangeKind.Set),
+                        })],
                     },
                 ],
             },

@@ -15,7 +15,7 @@ internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig co
 {
     private Generation? _generation;
 
-    /// <summary>Returns null for a topic that does not exist, is internal, or is itself a schedule topic.</summary>
+    /// <summary>Returns null for a topic that does not exist, is internal or read-only, or is itself a schedule topic.</summary>
     public ScheduleDestination? Find(string topic)
     {
         var (image, broker) = (metadata.Image, config.Broker);
@@ -36,7 +36,8 @@ internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig co
     }
 
     private ScheduleDestination? Read(MetadataImage image, string name) =>
-        image.Topics.Find(name) is { } topic && !TopicNames.IsInternal(name) && config.GetLogConfig(image, name) is { Schedule: null } log
+        image.Topics.Find(name) is { } topic && !TopicNames.IsInternal(name)
+        && config.GetLogConfig(image, name) is { Schedule: null, Mirror: not { IsReadOnly: true } } log
             ? new ScheduleDestination(topic, log)
             : null;
 

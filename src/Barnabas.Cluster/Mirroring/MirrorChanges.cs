@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Protocol.Mirroring;
-using Barnabas.Protocol.Schedules;
 using static Barnabas.Protocol.Mirroring.MirrorTopicSettings;
 
 namespace Barnabas.Cluster.Mirroring;
@@ -88,11 +87,6 @@ internal static class MirrorChanges
             : (old!.Mirror, old.SourceClusterId, old.SourceTopicId) != (next.Mirror, next.SourceClusterId, next.SourceTopicId)
                 ? $"The mirror and the source of '{topic}' cannot be changed. Promote or resync the topic instead."
             : null;
-        if (problem is null && next.IsReadOnly && after.ContainsKey(ScheduleSettings.TargetKey))
-        {
-            problem = $"The topic '{topic}' cannot be both a mirror topic and a schedule topic.";
-        }
-
         if (problem is not null)
         {
             return problem;

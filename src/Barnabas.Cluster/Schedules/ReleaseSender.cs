@@ -63,7 +63,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         {
             BackOff(outage);
         }
-        else if (IsSequenceLost)
+        else if (IsSequenceLost || IsFromSource(release))
         {
             opener.Reopen(release, destination!);
         }
@@ -74,6 +74,10 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     }
 
     private ReleaseOpener GetOpener(ScheduleRelease release) => release.Identity.IsCheck ? checks : releases;
+
+    // The producer ID of a mirrored release belongs to another cluster, so a local producer may have the same ID.
+    private bool IsFromSource(ScheduleRelease release) =>
+        release.Offset < leader.Replica.State.Config.Mirror?.GetPromotedEnd(leader.Replica.Partition.Partition);
 
     private void Send(ScheduleRelease release, ScheduleDestination destination)
     {

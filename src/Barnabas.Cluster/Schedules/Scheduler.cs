@@ -38,7 +38,9 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
     /// <inheritdoc/>
     public override void OnStateChanged(ReplicaState state)
     {
-        var leads = state is { IsLeader: true, Config.Schedule: not null } && replica.Failure is null;
+        // The source of a mirror topic writes its journal.
+        var leads = state is { IsLeader: true, Config: { Schedule: not null, Mirror: not { IsReadOnly: true } } }
+            && replica.Failure is null;
 
         // After a gap in the epochs, another broker may have led and truncated this log.
         if (!leads || state.LeaderEpoch > _leaderEpoch + 1)

@@ -83,11 +83,6 @@ internal static class MirrorFailbackCommand
             table.Add(topic, null, "mirror");
         }
 
-        foreach (var topic in plan.Schedules)
-        {
-            table.Add(topic, null, "keep unchanged, because a schedule topic cannot be a mirror topic");
-        }
-
         return table;
     }
 }

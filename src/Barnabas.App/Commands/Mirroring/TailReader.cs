@@ -5,12 +5,14 @@ using Barnabas.Client;
 using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Client.Browsing;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Mirroring;
 
 /// <summary>
 /// Formats the records that a failback removes, as <c>barnabas log dump -o jsonl</c> does. They include the earlier records of the
-/// transactions that the promotion aborted, which the old source may have committed. Used by one caller.
+/// transactions that the promotion aborted, which the old source may have committed. They exclude the journal of a schedule topic and the
+/// releases in it, because the other cluster releases the same records. Used by one caller.
 /// </summary>
 /// <param name="local">The old source, whose topics are read-only.</param>
 /// <param name="remote">The cluster whose topics were promoted.</param>
@@ -21,16 +23,19 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
 
     private readonly ArrayBufferWriter<byte> _line = new();
 
+    // The producer ID and base sequence of each release that only this cluster has journaled.
+    private readonly HashSet<(long ProducerId, int BaseSequence)> _releases = [];
+
     private delegate void BatchVisitor(RecordBatchHeader header, ReadOnlySpan<byte> batch);
 
     /// <summary>The number of records that were written.</summary>
     public long RecordCount { get; private set; }
 
-    /// <summary>Writes the records by topic, partition and offset.</summary>
+    /// <summary>Writes the records by topic, partition and offset. Schedule topics come first.</summary>
     /// <exception cref="IOException">A record cannot be read.</exception>
     public async Task WriteAsync(IEnumerable<FailbackTopic> topics, Action<ReadOnlySpan<byte>> output)
     {
-        foreach (var topic in topics)
+        foreach (var topic in topics.OrderBy(topic => topic.Promoted.ScheduleTarget is null))
         {
             for (var partition = 0; partition < topic.Ends.Count; partition++)
             {
@@ -59,13 +64,19 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
         using var decoder = new BatchDecoder((_, _, _) => { });
         await ReadAsync(topic, range, (header, batch) =>
         {
-            if (!header.IsControl && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
+            if (!header.IsControl && !_releases.Contains((header.ProducerId, header.BaseSequence))
+                && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
             {
                 var outcome = header.IsTransactional ? outcomes.Find(header) : null;
                 decoder.ReadBatch(header, batch, range, (in record) =>
                 {
-                    RecordJson.Write(record.Copy(topic.Name, int.MaxValue).Record, outcome, _line);
-                    RecordCount++;
+                    var copy = record.Copy(topic.Name, int.MaxValue).Record;
+                    if (header.HasProducerId || topic.Promoted.ScheduleTarget is null || !TryReadJournal(copy))
+                    {
+                        RecordJson.Write(copy, outcome, _line);
+                        RecordCount++;
+                    }
+
                     return true;
                 });
                 if (_line.WrittenCount >= FetchBytes)
@@ -75,6 +86,17 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
             }
         }).ConfigureAwait(false);
         Flush(output);
+    }
+
+    private bool TryReadJournal(PlainRecord record)
+    {
+        var journal = record.Headers.FirstOrDefault(header => header.Key == ScheduleHeaders.Journal).Value;
+        if (ScheduleRelease.TryRead(journal, record.Offset) is { } release)
+        {
+            _releases.Add((release.Identity.ProducerId, release.Identity.BaseSequence));
+        }
+
+        return journal is not null;
     }
 
     private void Flush(Action<ReadOnlySpan<byte>> output)

@@ -231,7 +231,7 @@ internal sealed class MirroredPartition
         }
         else
         {
-            var start = _owner.Config.HasOwnRetention ? 0 : response.LogStartOffset;
+            var start = GetStartToFollow(response, batches.Last?.NextOffset ?? _offset);
             var emptyUntil = batches.Length == 0 && _offset > _end && response.HighWatermark == _offset ? _offset : 0;
             (_sourceEnd, _mismatchCount) = (response.HighWatermark, 0);
             if (batches.Length == 0 && emptyUntil == 0 && start <= _sourceStart)
@@ -247,6 +247,17 @@ internal sealed class MirroredPartition
             _fetcher!.OnAppendStarted();
             _replica.Shard.Loop.Post(_task);
         }
+    }
+
+    private long GetStartToFollow(in FetchResponseCursor response, long end)
+    {
+        if (_replica.State.Config.Schedule is null)
+        {
+            return _owner.Config.HasOwnRetention ? 0 : response.LogStartOffset;
+        }
+
+        // A schedule topic has no retention. Its source trims it after copying the waiting records to the end of the log.
+        return end >= response.HighWatermark ? response.LogStartOffset : _sourceStart;
     }
 
     private void OnAppended()

@@ -20,7 +20,7 @@ internal sealed record SyncContext(TargetCluster Local, SourceCluster Source, Mi
         AsyncSteps.RunConcurrently(items.Select(item => new Action<Action>(next => step(item, next))), done);
 
     /// <summary>Sets keys of a mirror topic, unless the topic or the synchronizer has changed in the meantime.</summary>
-    public void SetConfigs(MirrorTopic topic, IEnumerable<KeyValuePair<string, string>> values, Action<bool> done)
+    public void SetConfigs(MirrorTopic topic, IEnumerable<KeyValuePair<string, string?>> values, Action<bool> done)
     {
         if (!IsActive() || !topic.IsCurrent(Local.Image))
         {

@@ -9,6 +9,7 @@ using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
 
+using Settings = Dictionary<string, string?>;
 using SourceTopic = MetadataResponse.MetadataResponseTopic;
 
 /// <summary>
@@ -21,15 +22,6 @@ internal sealed class TopicSynchronizer
     private const int RoundsBeforeFailure = 3;
 
     private const int TopicsPerRequest = 100, ControllerTimeoutMs = 10_000;
-
-    private static readonly string[] RetentionKeys = ["retention.ms", "retention.bytes"];
-
-    /// <summary>The settings that decide which records a topic has. Those for durability and placement belong to each cluster.</summary>
-    private static readonly string[] CopiedKeys =
-    [
-        "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", "max.message.bytes",
-        "message.timestamp.type", .. RetentionKeys,
-    ];
 
     private readonly SourceRotation _rotation = new();
     private Dictionary<Uuid, int> _missingRounds = [];
@@ -184,8 +176,7 @@ internal sealed class TopicSynchronizer
             };
 
     private static void ReadSettings(
-        SyncContext context, HostAndPort address, SourceTopic[] sources, Action<SourceTopic, Dictionary<string, string>, Action> apply,
-        Action done)
+        SyncContext context, HostAndPort address, SourceTopic[] sources, Action<SourceTopic, Settings, Action> apply, Action done)
     {
         var request = new DescribeConfigsRequest
         {
@@ -194,8 +185,7 @@ internal sealed class TopicSynchronizer
                 .. sources.Select(source => new DescribeConfigsRequest.DescribeConfigsResource
                 {
                     ResourceType = (sbyte)ConfigKind.Topic, ResourceName = source.Name!,
-                    ConfigurationKeys =
-                        [.. CopiedKeys, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, ScheduleSettings.TargetKey],
+                    ConfigurationKeys = [.. CopiedSettings.Keys, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey],
                 }),
             ],
         };
@@ -207,8 +197,8 @@ internal sealed class TopicSynchronizer
                 var result = response!.Results.Find(result => result.ResourceName == source.Name);
                 if (result?.ErrorCode == ErrorCode.None)
                 {
-                    apply(source, result.Configs.Where(config => config.Value is not null).DistinctBy(config => config.Name)
-                        .ToDictionary(config => config.Name, config => config.Value!), next);
+                    apply(source, result.Configs.DistinctBy(config => config.Name)
+                        .ToDictionary(config => config.Name, config => config.Value), next);
                     return;
                 }
 
@@ -227,11 +217,7 @@ internal sealed class TopicSynchronizer
         });
     }
 
-    private static IEnumerable<KeyValuePair<string, string>> SelectCopied(SyncContext context, Dictionary<string, string> settings) =>
-        settings.Where(
-            setting => CopiedKeys.Contains(setting.Key) && !(context.Config.HasOwnRetention && RetentionKeys.Contains(setting.Key)));
-
-    private static void Create(SyncContext context, SourceTopic source, Dictionary<string, string> settings, Action done)
+    private static void Create(SyncContext context, SourceTopic source, Settings settings, Action done)
     {
         // After a failback, a topic that is deleted here would otherwise return from its own mirror.
         var origin = MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey));
@@ -243,9 +229,9 @@ internal sealed class TopicSynchronizer
             return;
         }
 
-        KeyValuePair<string, string>[] configs =
+        KeyValuePair<string, string?>[] configs =
         [
-            .. SelectCopied(context, settings), new(MirrorTopicSettings.NameKey, context.Config.Name),
+            .. CopiedSettings.GetChanges(context.Config, settings, local: null), new(MirrorTopicSettings.NameKey, context.Config.Name),
             new(MirrorTopicSettings.SourceKey, MirrorTopicSettings.FormatSource(context.Config.ClusterId!, source.TopicId)),
             new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(MirrorState.Mirroring)),
         ];
@@ -266,17 +252,22 @@ internal sealed class TopicSynchronizer
             });
     }
 
-    private static void Update(SyncContext context, MirrorTopic topic, SourceTopic source, Dictionary<string, string> settings, Action done)
+    private static void Update(SyncContext context, MirrorTopic topic, SourceTopic source, Settings settings, Action done)
     {
-        if (settings.GetValueOrDefault(ScheduleSettings.TargetKey) is [_, ..])
+        var configs = context.Local.Image.Configs;
+        foreach (var destination in new[] { ScheduleSettings.TargetKey, ScheduleSettings.CheckTopicKey }.Select(settings.GetValueOrDefault))
         {
-            context.Result.AddNote(topic.Name, "the source is a schedule topic; this cluster keeps its records, but does not release them");
+            if (destination is [_, ..] && !context.Result.SourceTopics.Contains(destination))
+            {
+                context.Result.AddNote(
+                    "", $"the schedule topic '{topic.Name}' releases its records to '{destination}', which the mirror does not select");
+            }
         }
 
-        var current = context.Local.Image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name));
-        if (SelectCopied(context, settings).Where(setting => current.Find(setting.Key) != setting.Value).ToList() is { Count: > 0 } changed)
+        var changes = CopiedSettings.GetChanges(context.Config, settings, configs.GetValues(new(ConfigKind.Topic, topic.Name)));
+        if (changes.Count > 0)
         {
-            context.SetConfigs(topic, changed, _ => AddPartitions(context, topic, source.Partitions.Count, done));
+            context.SetConfigs(topic, changes, _ => AddPartitions(context, topic, source.Partitions.Count, done));
         }
         else
         {

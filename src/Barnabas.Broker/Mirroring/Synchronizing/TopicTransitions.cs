@@ -59,7 +59,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         else if (isSettled && settings.State == MirrorState.Promoting
             && current.TrueForAll(report => report.OpenTransactions.Count == 0 && report.LogEndOffset >= settings.GetEnd(report.Partition)))
         {
-            SetState(topic, MirrorState.Promoted, FormatOffsets(PromotedEndsKey, current.Select(report => report.LogEndOffset)), done);
+            SetState(topic, MirrorState.Promoted, FormatOffsets(PromotedEndsKey, current.Select(report => report.LogEndOffset))!, done);
         }
         else
         {
@@ -100,7 +100,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             var ready = _stopped.FindAll(stopped => error is null || stopped.Topic.Settings is { Reason: not null } or { IsForced: true });
             context.Result.AddError(ready.Count == _stopped.Count ? null : $"the promotion waits for the group offsets: {error}");
             SyncContext.ForEach(
-                ready, (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends), _ => next()), done);
+                ready, (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!, _ => next()), done);
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         }
     }
 
-    private void SetState(MirrorTopic topic, MirrorState state, IEnumerable<KeyValuePair<string, string>> values, Action done) =>
+    private void SetState(MirrorTopic topic, MirrorState state, IEnumerable<KeyValuePair<string, string?>> values, Action done) =>
         context.SetConfigs(topic, values.Append(new(StateKey, FormatState(state))), isSet =>
         {
             if (isSet)

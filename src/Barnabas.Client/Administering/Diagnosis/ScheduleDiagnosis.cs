@@ -29,6 +29,11 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
             .ConfigureAwait(false);
         var schedules = configs.FindAll(config => config is { Error: ErrorCode.None, IsOrdinary: false })
             .ConvertAll(config => (topics[config.Topic], config));
+
+        // The source of a mirror topic releases its records.
+        var mirrored = await new Mirroring.MirrorAdmin(admin).FindTopicsAsync(schedules.ConvertAll(each => each.Item1), cancellationToken)
+            .ConfigureAwait(false);
+        schedules.RemoveAll(each => mirrored.Exists(topic => topic.Info == each.Item1 && topic.Settings.IsReadOnly));
         await ReadBacklogsAsync(schedules).ConfigureAwait(false);
         foreach (var (topic, config) in schedules)
         {

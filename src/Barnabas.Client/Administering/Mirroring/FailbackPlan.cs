@@ -37,9 +37,8 @@ internal sealed record FailbackTopic(
 /// <param name="Keys">The keys of the new mirror.</param>
 /// <param name="Pending">The topics whose tails must be saved and removed.</param>
 /// <param name="Others">The promoted topics that do not exist here, or whose tails an earlier run has removed.</param>
-/// <param name="Schedules">The local schedule topics, which stay as they are, because they cannot be mirror topics.</param>
 /// <param name="HasBegun">Whether an earlier run has changed a topic.</param>
 /// <param name="Problems">What prevents the failback.</param>
 internal sealed record FailbackPlan(
     string SourceClusterId, IReadOnlyDictionary<string, string?> Keys, IReadOnlyList<FailbackTopic> Pending, IReadOnlyList<string> Others,
-    IReadOnlyList<string> Schedules, bool HasBegun, IReadOnlyList<string> Problems);
+    bool HasBegun, IReadOnlyList<string> Problems);

@@ -53,7 +53,9 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
             .ToDictionary(topic => topic.Name, topic => topic.Settings);
         var schedules = await FindSchedulesAsync(promoted.Select(topic => topic.Name).Where(topics.ContainsKey), cancellationToken)
             .ConfigureAwait(false);
-        promoted.RemoveAll(topic => schedules.Contains(topic.Name));
+        problems.AddRange(promoted.Where(topic => topic.ScheduleTarget is null && schedules.ContainsKey(topic.Name)).Select(topic =>
+            $"{topic.Name} is a schedule topic only in this cluster, so its waiting records would never be released; in the other "
+            + $"cluster, run 'barnabas config set topic {topic.Name} {ScheduleSettings.TargetKey}={schedules[topic.Name]}'"));
         var (pending, others, hasBegun) = (new List<FailbackTopic>(), new List<string>(), false);
         foreach (var topic in problems.Count == 0 ? promoted : [])
         {
@@ -77,11 +79,10 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
 
         var keys = await InheritKeysAsync(existing, cancellationToken).ConfigureAwait(false);
         keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], promoted.Select(topic => topic.Name));
-        keys[MirrorKeys.Exclude] = Cover(keys[MirrorKeys.Exclude], schedules);
         var isExcluded = createMatcher(keys[MirrorKeys.Exclude] ?? "");
         problems.AddRange(promoted.Where(topic => isExcluded(topic.Name))
             .Select(topic => $"the mirror excludes topic {topic.Name}; change {MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude)}"));
-        return new FailbackPlan(source.ClusterId, keys.Concat(connection).ToDictionary(), pending, others, schedules, hasBegun, problems);
+        return new FailbackPlan(source.ClusterId, keys.Concat(connection).ToDictionary(), pending, others, hasBegun, problems);
     }
 
     private static string? FindProblem(TopicInfo local, MirrorTopicSettings? own, MirrorTopic promoted, bool follows) =>
@@ -102,13 +103,10 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Fu
         return Array.ConvertAll(partitions, partition => offsets.GetValueOrDefault(partition, long.MaxValue));
     }
 
-    private async Task<List<string>> FindSchedulesAsync(IEnumerable<string> topics, CancellationToken token) => topics.Any()
-        ?
-        [
-            .. from each in await local.Configs.GetTopicValuesAsync(topics, [ScheduleSettings.TargetKey], token).ConfigureAwait(false)
-               where each.Value is [_, ..]
-               select each.Key.Topic,
-        ]
+    // Returns the target of each schedule topic.
+    private async Task<Dictionary<string, string>> FindSchedulesAsync(IEnumerable<string> topics, CancellationToken token) => topics.Any()
+        ? (await local.Configs.GetTopicValuesAsync(topics, [ScheduleSettings.TargetKey], token).ConfigureAwait(false))
+            .Where(each => each.Value.Length > 0).ToDictionary(each => each.Key.Topic, each => each.Value)
         : [];
 
     private async Task<FailbackTopic> MeasureAsync(TopicInfo topic, MirrorTopic promoted, CancellationToken token)

@@ -5,6 +5,7 @@ using Barnabas.Client.Administering.Statistics;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Client.Administering.Mirroring;
 
@@ -62,7 +63,7 @@ internal sealed class MirrorAdmin(Admin admin)
         [
             MirrorTopicSettings.NameKey, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, MirrorTopicSettings.ReasonKey,
             MirrorTopicSettings.ForcedKey, MirrorTopicSettings.FailbacksKey, MirrorTopicSettings.LastLagKey,
-            MirrorTopicSettings.LastContactKey,
+            MirrorTopicSettings.LastContactKey, ScheduleSettings.TargetKey,
             .. new[] { MirrorTopicSettings.EndsKey, MirrorTopicSettings.PromotedEndsKey }
                 .SelectMany(key => MirrorTopicSettings.FormatOffsets(key, offsets), (_, pair) => pair.Key),
         ];
@@ -71,10 +72,12 @@ internal sealed class MirrorAdmin(Admin admin)
         return
         [
             .. from topic in topics
-               let settings = MirrorTopicSettings.Read(key => values.GetValueOrDefault((topic.Name, key)) is [_, ..] value ? value : null)
+               let settings = MirrorTopicSettings.Read(key => Find(topic, key))
                where settings is not null
-               select new MirrorTopic(topic, settings),
+               select new MirrorTopic(topic, settings) { ScheduleTarget = Find(topic, ScheduleSettings.TargetKey) },
         ];
+
+        string? Find(TopicInfo topic, string key) => values.GetValueOrDefault((topic.Name, key)) is [_, ..] value ? value : null;
     }
 
     /// <summary>Returns the status of mirrors. It needs Describe on the cluster, and DescribeConfigs on the topics.</summary>

@@ -56,6 +56,15 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
             yield return $"this cluster lacks the source's topic {skipped.Topic} ({skipped.Note}); omit it with --topics, or {Force}";
         }
 
+        foreach (var schedule in status.Topics.Where(topic => IsWaiting(topic) && !selects(topic.Name) && !IsForced))
+        {
+            if (topics.Find(topic => topic.Name == schedule.ScheduleTarget && IsWaiting(topic)) is { } target)
+            {
+                yield return $"topic {target.Name} would miss the records that the source releases from {schedule.Name}; "
+                    + $"add {schedule.Name} to --topics, or {Force}";
+            }
+        }
+
         foreach (var topic in topics)
         {
             if (topic.State == MirrorState.Truncating || (topic.State == MirrorState.Paused && !IsForced))
@@ -76,11 +85,15 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     /// <exception cref="BarnabasException">A topic fails, or the mirror is paused, before the promotion begins.</exception>
     public async Task<(MirrorStatus Before, MirrorStatus After)> RunAsync(Action<string> onWait, CancellationToken cancellationToken)
     {
-        var start = Stopwatch.GetTimestamp();
-        var before = await mirrors.WaitAsync(name, status =>
-            FindProblems(status).FirstOrDefault() is { } problem ? throw new BarnabasException(ErrorCode.PolicyViolation, problem)
-            : IsForced ? null : FindObstacle(status, status.GetMsSince(start)),
-            onWait, cancellationToken).ConfigureAwait(false);
+        var before = await WaitForSourceAsync(IdleTime).ConfigureAwait(false);
+
+        // The source keeps releasing. A destination that stops after its schedule topic has every release that the schedule topic records.
+        if (!IsForced && Select(before).FindAll(topic => topic.ScheduleTarget is not null && IsWaiting(topic)) is [_, ..] schedules)
+        {
+            await BeginAsync(schedules).ConfigureAwait(false);
+            await WaitUntilPromotedAsync(schedules).ConfigureAwait(false);
+            before = await WaitForSourceAsync(TimeSpan.Zero).ConfigureAwait(false);
+        }
 
         var topics = Select(before);
         await BeginAsync(topics.Where(IsWaiting)).ConfigureAwait(false);
@@ -96,15 +109,25 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
             }
         }
 
-        var ids = topics.Select(topic => topic.Info.Id).ToHashSet();
-        var after = await mirrors.WaitAsync(name, status =>
-            status.Topics.FirstOrDefault(topic => ids.Contains(topic.Info.Id) && topic.State != MirrorState.Promoted) is not { } topic
-                ? null
-            : !IsForced && status.Error is { } error ? $"the last synchronization of the groups fails: {error}. --force omits it"
-            : topic.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking,
-            onWait, cancellationToken).ConfigureAwait(false);
-        await mirrors.WaitUntilWritableAsync(name, ids, cancellationToken).ConfigureAwait(false);
-        return (before, after);
+        return (before, await WaitUntilPromotedAsync(topics).ConfigureAwait(false));
+
+        Task<MirrorStatus> WaitForSourceAsync(TimeSpan idleTime)
+        {
+            var start = Stopwatch.GetTimestamp();
+            return mirrors.WaitAsync(name, status =>
+                FindProblems(status).FirstOrDefault() is { } problem ? throw new BarnabasException(ErrorCode.PolicyViolation, problem)
+                : IsForced ? null : FindObstacle(status, idleTime, status.GetMsSince(start)),
+                onWait, cancellationToken);
+        }
+
+        async Task<MirrorStatus> WaitUntilPromotedAsync(List<MirrorTopic> begun)
+        {
+            var ids = begun.Select(topic => topic.Info.Id).ToHashSet();
+            var after = await mirrors.WaitAsync(name, status => FindUnfinished(status, ids), onWait, cancellationToken)
+                .ConfigureAwait(false);
+            await mirrors.WaitUntilWritableAsync(name, ids, cancellationToken).ConfigureAwait(false);
+            return after;
+        }
 
         Task BeginAsync(IEnumerable<MirrorTopic> begun)
         {
@@ -132,15 +155,31 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         }
     }
 
+    private string? FindUnfinished(MirrorStatus status, HashSet<Uuid> ids)
+    {
+        if (status.Topics.FirstOrDefault(topic => ids.Contains(topic.Info.Id) && topic.State != MirrorState.Promoted) is not { } topic)
+        {
+            return null;
+        }
+
+        if (!IsForced && status.Error is { } error)
+        {
+            return $"the last synchronization of the groups fails: {error}. --force omits it";
+        }
+
+        return topic.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking;
+    }
+
     // The texts contain no changing figure, so that a log shows each reason once.
-    private string? FindObstacle(MirrorStatus status, long elapsedMs)
+    private string? FindObstacle(MirrorStatus status, TimeSpan idleTime, long elapsedMs)
     {
         var topics = Select(status).FindAll(IsWaiting);
         return topics.Count == 0 ? null
             : status.Error is { } error ? $"{error}. If the source is lost, add --force"
             : topics.Select(FindObstacle).OfType<string>().FirstOrDefault() is { } obstacle ? obstacle
-            : topics.SelectMany(topic => topic.Partitions).Any(each => each.SourceUnchangedMs < IdleTime.TotalMilliseconds)
-                ? $"the source must receive no record for {Wording.Count((long)IdleTime.TotalSeconds, "second")}; stop its producers"
+            : topics.SelectMany(topic => topic.Partitions).Any(each => each.SourceUnchangedMs < idleTime.TotalMilliseconds)
+                ? $"the source must receive no record for {Wording.Count((long)idleTime.TotalSeconds, "second")}; stop its producers"
+                    + (topics.Exists(topic => topic.ScheduleTarget is not null) ? ", or lower --idle-seconds if it releases records" : "")
 
             // Only a synchronization after the start has found all topics and partitions.
             : !status.IsSynchronizedWithin(elapsedMs)

@@ -8,6 +8,9 @@ internal sealed record MirrorTopic(TopicInfo Info, MirrorTopicSettings Settings)
 {
     public string Name => Info.Name;
 
+    /// <summary>The topic that receives the released records, or null unless this is a schedule topic.</summary>
+    public string? ScheduleTarget { get; init; }
+
     /// <summary>The reports of the leaders, sorted by partition. A promoted topic and a partition without a leader have none.</summary>
     public IReadOnlyList<DescribeStatisticsResponse.Mirrored> Partitions { get; init; } = [];
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Controller.Topics;
@@ -76,6 +77,12 @@ public static class ScheduleTopics
         if (Find(after, ScheduleSettings.CheckTopicKey) == target)
         {
             return $"The check topic must differ from the target '{target}', whose consumers would receive uncommitted records.";
+        }
+
+        // A mirror repeats what its source has accepted, and may create the destinations later.
+        if (MirrorTopicSettings.Read(after.GetValueOrDefault) is { IsReadOnly: true })
+        {
+            return null;
         }
 
         // An unchanged destination is not checked, so that the topic stays alterable after its target or check topic was deleted.

@@ -6,6 +6,7 @@ using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
+using Barnabas.Tests.App.Commands;
 using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
 
 namespace Barnabas.Tests.Broker.Mirroring;
@@ -107,14 +108,17 @@ public sealed class MirrorFetchTests : MirrorSites
     }
 
     [Fact]
-    public async Task Schedule_topic_is_mirrored_as_an_ordinary_topic_with_a_note()
+    public async Task Schedule_topic_keeps_its_settings_and_a_target_that_is_not_mirrored_is_named()
     {
         await East.CreateTopicAsync(topic: "due");
         await East.CreateTopicAsync("barnabas.schedule.target=due");
         await West.MirrorAsync(East);
 
         Assert.Contains("schedule topic", Assert.Single((await West.AwaitSynchronizationAsync()).Synchronizer!.Notes).Text);
-        Assert.Empty(await West.Admin.Schedules.ListAsync());
+        Assert.Equal("due", Assert.Single(await West.Admin.Schedules.ListAsync()).Target);
+
+        await East.SetTopicAsync("barnabas.schedule.target");
+        await OperatedCluster.UntilAsync(async () => (await West.Admin.Schedules.ListAsync()).Count == 0);
     }
 
     [Theory, InlineData(false), InlineData(true)]

@@ -97,17 +97,6 @@ public sealed class FailbackTests : MirroredClusters
     }
 
     [Fact]
-    public async Task Schedule_topic_is_kept_and_does_not_block_the_other_topics()
-    {
-        await East.AssertAsync("topic create orders.later -p 2 -c barnabas.schedule.target=orders");
-        await MirrorAsync("orders.*");
-        await West.AssertAsync("mirror promote dr --force --execute");
-
-        await East.AssertAsync(Failback, "keep unchanged, because a schedule topic");
-        await East.AssertAsync("mirror promote dr --idle-seconds 0 --execute", "promoted 1 topic");
-    }
-
-    [Fact]
     public async Task Mistakes_change_nothing()
     {
         await MirrorAsync();

@@ -102,6 +102,9 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
         return string.Join(' ', values);
     }
 
+    /// <summary>Waits until partition 0 has exactly these committed values.</summary>
+    public Task WaitForValuesAsync(string topic, string values) => OperatedCluster.UntilAsync(async () => await ReadAsync(topic) == values);
+
     /// <summary>Waits until partition 0 has an end offset.</summary>
     public Task WaitForEndAsync(string topic, long end) => OperatedCluster.UntilAsync(async () =>
         (await Admin.Topics.GetEndOffsetsAsync([new(topic, 0)])).Values.Single() == end);

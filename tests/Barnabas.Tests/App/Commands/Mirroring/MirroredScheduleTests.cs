@@ -1,0 +1,94 @@
+using System.Text;
+using System.Text.Json;
+using Barnabas.Client;
+
+namespace Barnabas.Tests.App.Commands.Mirroring;
+
+/// <summary>Tests schedule topics through the steps of the disaster recovery runbook.</summary>
+[Trait("Category", "Slow")]
+public sealed class MirroredScheduleTests : MirroredClusters
+{
+    private const string Later = "orders.later", Hour = "barnabas.delay.ms=3600000";
+
+    [Fact]
+    public async Task Waiting_records_cancels_and_verdicts_survive_a_failover_a_failback_and_the_restored_standby()
+    {
+        await East.AssertAsync("topic create checks");
+        await CreateScheduleAsync("-c barnabas.schedule.check.topic=checks -c barnabas.schedule.check.after.ms=3600000");
+        await SendAsync(East, "released");
+        await East.WaitForValuesAsync("orders", "a b released");
+        await SendAsync(East, "waiting", "");
+        await SendAsync(East, "canceled", Hour);
+        await SendAsync(East, "half", "barnabas.action=hold", "barnabas.delay.ms=0");
+        await MirrorAsync(".*");
+
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await SendAsync(West, "new");
+        await West.WaitForValuesAsync("orders", "a b released new");
+        await SendAsync(West, "half", "barnabas.action=commit", "");
+        await West.WaitForValuesAsync("orders", "a b released new half");
+        await West.AssertAsync($"schedule cancel {Later} canceled --execute", "it matched 1 record");
+        await West.AssertAsync($"config set topic {Later} barnabas.schedule.delay.ms=0");
+        await West.WaitForValuesAsync("orders", "a b released new half waiting");
+        await SendAsync(West, "outage", Hour);
+
+        // The primary releases a record that the standby has released too, and one that the standby has never seen.
+        await SendAsync(East, "unmirrored");
+        await East.AssertAsync($"config set topic {Later} barnabas.schedule.delay.ms=0");
+        await East.WaitForEndAsync("orders", 5);
+        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute", "saved 1 record");
+        var saved = JsonDocument.Parse(File.ReadAllText(At("tail.jsonl"))).RootElement;
+        Assert.Equal($"{Later} unmirrored", $"{saved.GetProperty("topic")} {saved.GetProperty("value")}");
+
+        await East.AssertAsync("mirror promote dr --idle-seconds 0 --execute", "promoted 3 topics");
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
+        await SendAsync(East, "last");
+        foreach (var site in (Site[])[East, West])
+        {
+            await site.WaitForValuesAsync("orders", "a b released new half waiting last");
+            await OperatedCluster.UntilAsync(async () =>
+                await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync() is [var left] && "outage"u8.SequenceEqual(left.Name));
+        }
+    }
+
+    [Fact]
+    public async Task Switch_of_a_target_without_its_schedule_topic_is_rejected()
+    {
+        await CreateScheduleAsync();
+        await MirrorAsync(".*");
+        await West.AssertAsync("mirror promote dr --topics orders --execute", $"add {Later} to --topics", code: 1);
+    }
+
+    [Fact]
+    public async Task Failback_from_a_topic_that_does_not_release_names_the_remedy()
+    {
+        await CreateScheduleAsync();
+        await MirrorAsync(".*");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        var keys = "target delay.ms delay.max.ms check.after.ms check.interval.ms check.attempts".Split(' ');
+        await West.AssertAsync($"config unset topic {Later} {string.Join(' ', keys.Select(key => $"barnabas.schedule.{key}"))}");
+
+        var failback = $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute";
+        var remedy = (await East.AssertAsync(failback, "only in this cluster", code: 1)).Split('\'')[^2];
+        await West.AssertAsync(remedy["barnabas ".Length..]);
+        await East.AssertAsync(failback);
+    }
+
+    private static async Task SendAsync(Site site, string name, params string[] headers)
+    {
+        await using var producer = site.CreateProducer();
+        await producer.SendAsync(new ProduceRecord<string?, string>(Later, name, name)
+        {
+            Partition = 0,
+            Headers =
+            [
+                .. headers.DefaultIfEmpty("barnabas.delay.ms=0").Append($"barnabas.id={name}").Where(header => header.Length > 0)
+                    .Select(header => header.Split('='))
+                    .Select(pair => KeyValuePair.Create<string, byte[]?>(pair[0], Encoding.UTF8.GetBytes(pair[1]))),
+            ],
+        });
+    }
+
+    private Task<string> CreateScheduleAsync(string options = "") => East.AssertAsync(
+        $"topic create {Later} -c barnabas.schedule.target=orders -c barnabas.schedule.delay.ms=3600000 {options}".TrimEnd());
+}
