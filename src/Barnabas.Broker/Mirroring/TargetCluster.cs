@@ -6,7 +6,7 @@ using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Groups.Offsets;
+using Barnabas.Cluster.Groups.Admin;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -27,6 +27,9 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
 
     /// <summary>The mirrors' loop.</summary>
     public Loop Loop => loop;
+
+    /// <summary>This broker's group coordinators.</summary>
+    public GroupCoordinators Groups => groups;
 
     public int NodeId => broker.Config.NodeId;
 
@@ -116,36 +119,46 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
         }
     }
 
-    /// <summary>Returns all offsets of a group, or null if its coordinator does not respond.</summary>
-    public void FetchOffsets(string group, Action<OffsetFetchResponse.OffsetFetchResponseGroup?> done)
+    /// <summary>Sends a request to a group's coordinator.</summary>
+    /// <param name="group">The group.</param>
+    /// <param name="request">The request for another broker.</param>
+    /// <param name="submit">Runs the same request on this broker, and passes the response to its argument on any thread.</param>
+    /// <param name="done">Receives the response, or null if the coordinator does not respond.</param>
+    /// <param name="maxVersion">The highest version of the request.</param>
+    public void SendToCoordinator<TResponse>(
+        string group, IMessage request, Action<Action<TResponse>> submit, Action<TResponse?> done, short maxVersion = short.MaxValue)
+        where TResponse : class, IMessage<TResponse>
     {
-        var request = new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null };
         var coordinator = FindCoordinator(group);
         if (coordinator == NodeId)
         {
-            groups.Submit(group, new FetchOffsetsOperation(request, requireStable: false, response => Post(() => done(response))));
+            submit(response => Post(() => done(response)));
         }
         else
         {
-            // Version 10 identifies topics only by ID.
-            brokers.Send<OffsetFetchResponse>(coordinator, new OffsetFetchRequest { Groups = [request] }, TimeoutMs,
-                response => Post(() => done(response?.Groups.FirstOrDefault())), maxVersion: 9);
+            brokers.Send<TResponse>(coordinator, request, TimeoutMs, response => Post(() => done(response)), maxVersion);
         }
     }
 
-    /// <summary>Commits offsets for a group without members. The response is null if its coordinator does not respond.</summary>
-    public void CommitOffsets(OffsetCommitRequest request, Action<OffsetCommitResponse?> done)
+    /// <summary>Lists the groups. <paramref name="done"/> also receives whether all coordinators have responded.</summary>
+    public void ListGroups(Action<List<ListGroupsResponse.ListedGroup>, bool> done)
     {
-        var coordinator = FindCoordinator(request.GroupId);
-        if (coordinator == NodeId)
+        var (request, found, isComplete) = (new ListGroupsRequest(), new List<ListGroupsResponse.ListedGroup>(), true);
+        var leaders = (Image.Topics.Find(GroupPartition.Topic)?.Partitions ?? []).Select(partition => partition.Leader).ToList();
+        var led = groups.GetLeaderReplicas();
+        IEnumerable<Action<Action<ListGroupsResponse?>>> calls =
+        [
+            .. led.Select(replica => new Action<Action<ListGroupsResponse?>>(
+                reply => GroupCoordinators.Submit(replica, new ListGroupsOperation(request, reply), null))),
+            .. leaders.Where(id => id != NodeId).Distinct().Select(id => new Action<Action<ListGroupsResponse?>>(
+                reply => brokers.Send(id, request, StatusTimeoutMs, reply))),
+        ];
+        AsyncSteps.RunConcurrently(calls.Select(call => new Action<Action>(next => call(response => Post(() =>
         {
-            var caller = new GroupCaller("barnabas-mirror", "", OffsetCommitRequest.HighestVersion);
-            groups.Submit(request.GroupId, new CommitOffsetsOperation(request, caller, response => Post(() => done(response))));
-        }
-        else
-        {
-            brokers.Send<OffsetCommitResponse>(coordinator, request, TimeoutMs, response => Post(() => done(response)));
-        }
+            found.AddRange(response?.Groups ?? []);
+            isComplete &= response?.ErrorCode == ErrorCode.None;
+            next();
+        })))), () => done(found, isComplete && led.Count == leaders.Count(id => id == NodeId)));
     }
 
     /// <summary>Closes the connections to other brokers.</summary>

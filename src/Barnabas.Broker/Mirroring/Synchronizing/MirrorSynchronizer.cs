@@ -1,6 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Broker.Mirroring.Synchronizing.Groups;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 
@@ -17,8 +18,8 @@ internal sealed class MirrorSynchronizer
 
     private readonly TargetCluster _local;
     private readonly TopicSynchronizer _topics = new();
-    private readonly GroupSynchronizer _groups = new();
     private readonly LoopTimer _syncTimer, _transitionTimer;
+    private GroupSynchronizer _groups;
     private MirrorConfig _config;
     private SourceCluster _source;
     private SyncResult _lastSync = new();
@@ -29,6 +30,7 @@ internal sealed class MirrorSynchronizer
     public MirrorSynchronizer(TargetCluster local, MirrorConfig config, SourceCluster source)
     {
         (_local, _config, _source) = (local, config, source);
+        _groups = new GroupSynchronizer(local);
         _syncTimer = new LoopTimer(local.Loop, Synchronize);
         _transitionTimer = new LoopTimer(local.Loop, AdvanceStates);
         _syncTimer.Set(0);
@@ -80,6 +82,8 @@ internal sealed class MirrorSynchronizer
     {
         if (_config.IsPaused)
         {
+            // A failback pauses the mirror, and changes the groups.
+            _groups = new GroupSynchronizer(_local);
             _lastSync = new SyncResult();
             return;
         }
@@ -88,7 +92,7 @@ internal sealed class MirrorSynchronizer
         var context = new SyncContext(_local, source, _config, () => !_isStopped && !_config.IsPaused && _source == source);
         (_isSyncing, _isSyncDue) = (true, false);
         _topics.Run(context, (address, confirmed) => _groups.Run(context, confirmed, () =>
-            AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))));
+            AclSynchronizer.Run(context, address, confirmed, [.. _groups.Groups], () => OnSynchronized(context.Result, startUs))));
     }
 
     private void OnSynchronized(SyncResult result, long startUs)

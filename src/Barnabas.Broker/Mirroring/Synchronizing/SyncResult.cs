@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
@@ -5,7 +6,9 @@ namespace Barnabas.Broker.Mirroring.Synchronizing;
 /// <summary>What one synchronization could not do. Owned by the mirrors' loop.</summary>
 internal sealed class SyncResult
 {
-    private const int MaxNotes = 200;
+    private const int MaxRemarks = 200;
+
+    private readonly HashSet<string> _remarks = [];
 
     /// <summary>The first error, or null. The next synchronization retries.</summary>
     public string? Error { get; private set; }
@@ -22,15 +25,23 @@ internal sealed class SyncResult
     /// <summary>Whether the next synchronization should not wait for the interval.</summary>
     public bool IsIncomplete { get; set; }
 
+    /// <summary>Returns the first code that is an error, or none.</summary>
+    public static ErrorCode FindError(IEnumerable<ErrorCode> codes) => codes.FirstOrDefault(code => code != ErrorCode.None);
+
     /// <summary>Records an error, unless it is null.</summary>
     public void AddError(string? error) => Error ??= error;
 
     /// <summary>Records a note about a topic, or about the mirror if the topic is empty.</summary>
     public void AddNote(string topic, string text)
     {
-        if (Notes.Count <= MaxNotes)
+        // A note about a topic prevents its planned promotion, so it is never omitted.
+        if (topic.Length > 0)
         {
-            Notes.Add(Notes.Count < MaxNotes ? new() { Topic = topic, Text = text } : new() { Text = "further notes are omitted" });
+            Notes.Add(new() { Topic = topic, Text = text });
+        }
+        else if (_remarks.Count <= MaxRemarks && _remarks.Add(text))
+        {
+            Notes.Add(new() { Text = _remarks.Count <= MaxRemarks ? text : "further notes are omitted" });
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Mirroring.Synchronizing.Groups;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using static Barnabas.Protocol.Mirroring.MirrorTopicSettings;
@@ -86,7 +87,14 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             }
         });
         timeout.Set(ForcedSyncTimeoutMs);
-        groups.Run(sync, healthy, () => End(sync.Result.Error));
+        if (healthy.Count == 0)
+        {
+            End(null);
+        }
+        else
+        {
+            groups.Run(sync, healthy, () => End(sync.Result.Error));
+        }
 
         void End(string? error)
         {

@@ -74,4 +74,54 @@ public sealed class MirrorGroupTests : MirrorSites
         Assert.Equal((new GroupOffset(3), null), (await West.GetOffsetAsync("ahead"), await West.GetOffsetAsync("active")));
         Assert.Contains("'active'", Assert.Single(status.Synchronizer!.Notes).Text, StringComparison.Ordinal);
     }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Rewind_during_a_restart_of_the_synchronizer_is_followed_and_a_deleted_group_is_named()
+    {
+        await StartMirrorAsync();
+        foreach (var group in (string[])["rewound", "deleted"])
+        {
+            await East.CommitAsync(group, new GroupOffset(3));
+            await West.AwaitOffsetAsync(group, new GroupOffset(3));
+        }
+
+        await West.KillAsync();
+        await East.CommitAsync("rewound", new GroupOffset(1));
+        await East.Admin.Groups.DeleteAsync("deleted");
+        await West.RestartAsync();
+
+        await West.AwaitOffsetAsync("rewound", new GroupOffset(1));
+        await West.AwaitNoteAsync("the group 'deleted' has offsets of 't' only in this cluster");
+    }
+
+    [Fact]
+    public async Task Copy_of_a_deleted_offset_is_deleted()
+    {
+        await StartMirrorAsync();
+        await East.CommitAsync("g", new GroupOffset(3));
+        await West.AwaitOffsetAsync("g", new GroupOffset(3));
+        await West.AwaitSynchronizationAsync();
+        await East.Admin.Groups.DeleteAsync("g");
+        await OperatedCluster.UntilAsync(async () => await West.GetOffsetAsync("g") is null);
+    }
+
+    [Fact]
+    public async Task Group_that_has_read_further_locally_is_named_and_a_switch_ends_with_the_offset_of_the_source()
+    {
+        await StartMirrorAsync();
+        await West.CommitAsync("g", new GroupOffset(0));
+        using var client = new WireClient(West.Nodes.GetPort(1));
+        var commit = new OffsetCommitRequest
+        {
+            GroupId = "g", Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = 3, CommittedLeaderEpoch = 0 }] }],
+        };
+        Assert.Equal(ErrorCode.None, client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode);
+        await East.CommitAsync("g", new GroupOffset(1));
+        await West.AwaitNoteAsync("the group 'g' has read further");
+        Assert.Equal(3, (await West.GetOffsetAsync("g"))!.Offset);
+
+        await West.PromoteAsync();
+        Assert.Equal(new GroupOffset(1), await West.GetOffsetAsync("g"));
+    }
 }

@@ -104,6 +104,9 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
         return status!;
     }
 
+    public Task AwaitNoteAsync(string text) =>
+        AwaitStatusAsync(status => status.GetLines().Exists(line => line.Note?.Contains(text, StringComparison.Ordinal) == true));
+
     /// <summary>Waits for a complete synchronization that began after this call.</summary>
     public Task<MirrorStatus> AwaitSynchronizationAsync()
     {

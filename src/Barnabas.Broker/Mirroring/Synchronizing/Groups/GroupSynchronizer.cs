@@ -1,0 +1,70 @@
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Broker.Mirroring.Synchronizing.Groups;
+
+/// <summary>Copies what the source's groups need to continue in this cluster. Owned by the mirrors' loop.</summary>
+internal sealed class GroupSynchronizer(TargetCluster local)
+{
+    private readonly SourceRotation _rotation = new();
+    private readonly OffsetSynchronizer[] _offsets = [new(new CommittedOffsetStore(local))];
+    private bool _hasLocalGroups;
+
+    /// <summary>The source's groups that have offsets of mirror topics.</summary>
+    public IEnumerable<string> Groups => _offsets.SelectMany(offsets => offsets.Groups);
+
+    /// <summary>Copies the offsets of some topics. Errors are recorded in the context.</summary>
+    public void Run(SyncContext context, List<MirrorTopic> topics, Action done)
+    {
+        if (!context.Config.SynchronizesGroups)
+        {
+            done();
+            return;
+        }
+
+        InheritLocalGroups(topics.Count == 0 ? done : () => context.Source.GetMetadata(
+            topics.Select(topic => topic.Name), _rotation, local.Loop, (metadata, address, error) =>
+            {
+                context.Result.AddError(error);
+                if (metadata is null)
+                {
+                    done();
+                    return;
+                }
+
+                Copy(context, metadata, address!, topics, done);
+            }));
+    }
+
+    private void InheritLocalGroups(Action done)
+    {
+        if (_hasLocalGroups)
+        {
+            done();
+            return;
+        }
+
+        local.ListGroups((groups, isComplete) =>
+        {
+            _hasLocalGroups |= isComplete;
+            Array.ForEach(_offsets, offsets => offsets.Inherit(groups, isComplete));
+            done();
+        });
+    }
+
+    private void Copy(SyncContext context, MetadataResponse metadata, HostAndPort address, List<MirrorTopic> topics, Action done)
+    {
+        // Offsets are stored by topic name, so those of a recreated topic must not be copied.
+        var ids = metadata.Topics.Select(topic => topic.TopicId).ToHashSet();
+        var confirmed = topics.Where(topic => ids.Contains(topic.Settings.SourceTopicId)).ToDictionary(topic => topic.Name);
+        if (topics.Find(topic => topic.Settings.State == MirrorState.Promoting && !confirmed.ContainsKey(topic.Name)) is { } missing)
+        {
+            context.Result.AddError($"the source does not have the topic '{missing.Name}'");
+        }
+
+        SourceGroups.List(context, metadata, listed =>
+            SyncContext.ForEach(_offsets, (offsets, next) => offsets.Run(context, address, listed, confirmed, next), done));
+    }
+}

@@ -1,0 +1,240 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Groups;
+using Barnabas.Log;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Broker.Mirroring.Synchronizing.Groups;
+
+using ListedGroups = List<ListGroupsResponse.ListedGroup>;
+using Reports = Dictionary<Uuid, DescribeStatisticsResponse.Mirrored?[]>;
+using Topics = Dictionary<string, MirrorTopic>;
+
+/// <summary>
+/// Copies the positions of one kind of groups to the local groups without members. A position never exceeds the local high watermark. One
+/// that a local client has advanced is kept until the promotion, which ends with the source's positions. Owned by the mirrors' loop.
+/// </summary>
+internal sealed class OffsetSynchronizer(IOffsetStore store)
+{
+    private readonly SortedDictionary<string, KnownGroup> _known = new(StringComparer.Ordinal);
+    private bool _hasAllLocalGroups;
+
+    /// <summary>The groups that have positions from the source.</summary>
+    public IEnumerable<string> Groups => _known.Where(group => group.Value.Copied.Count > 0).Select(group => group.Key);
+
+    /// <summary>Takes over the local groups, whose positions an earlier synchronizer may have copied.</summary>
+    public void Inherit(ListedGroups groups, bool isComplete)
+    {
+        _hasAllLocalGroups |= isComplete;
+        foreach (var group in groups.Where(store.Contains))
+        {
+            _known.TryAdd(group.GroupId, new KnownGroup { MayHaveOtherCopies = true });
+        }
+    }
+
+    /// <summary>Copies the positions in some topics. Errors are recorded in the context.</summary>
+    public void Run(SyncContext context, HostAndPort address, ListedGroups listed, Topics topics, Action done)
+    {
+        var names = listed.Where(store.Contains).Select(group => group.GroupId)
+            .Union(_known.Keys.Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
+        SourceGroups.Read(context, store, address, names, groups =>
+        {
+            foreach (var denied in groups.Where(group => group.Error == ErrorCode.GroupAuthorizationFailed))
+            {
+                if (_known.GetValueOrDefault(denied.Group) is { Copied.Count: 0 })
+                {
+                    _known.Remove(denied.Group);
+                    continue;
+                }
+
+                context.Result.AddNote("", $"the mirror's principal needs the Describe permission on the source's group '{denied.Group}'");
+            }
+
+            groups.RemoveAll(group => group.Error == ErrorCode.GroupAuthorizationFailed
+                || !(_known.ContainsKey(group.Group) || group.Positions.Keys.Any(partition => topics.ContainsKey(partition.Topic))));
+            if (groups.Count == 0)
+            {
+                done();
+                return;
+            }
+
+            context.Local.PrepareGroups(() => context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
+                SyncContext.ForEach(groups, (source, next) => Copy(context, topics, reports, source, next), done)));
+        });
+    }
+
+    // No later round repairs what the round of a promotion omits.
+    private static bool IsFinal(MirrorTopic topic) => topic.Settings.State == MirrorState.Promoting;
+
+    // Returns the local high watermark, or null if the partition's positions must not change.
+    private static long? FindEnd(SyncContext context, MirrorTopic topic, int partition, Reports reports)
+    {
+        if (topic.Image.Find(partition) is null || !topic.IsCurrent(context.Local.Image))
+        {
+            return null;
+        }
+
+        if (reports[topic.Image.Id][partition] is not { } report || (IsFinal(topic) && !report.IsSettled))
+        {
+            context.Result.AddError($"the leader of {topic.Name}-{partition} is not ready");
+            return null;
+        }
+
+        // Until the leader has compared its log with the source's, the same offset may belong to other records there.
+        return !report.IsFailed && (report.IsFetching || IsFinal(topic)) ? report.HighWatermark : null;
+    }
+
+    private static void Report(SyncContext context, string group, ErrorCode error)
+    {
+        if (error is ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration or ErrorCode.StaleMemberEpoch or ErrorCode.RebalanceInProgress
+            or ErrorCode.GroupIdNotFound or ErrorCode.NonEmptyGroup or ErrorCode.GroupSubscribedToTopic)
+        {
+            context.Result.AddNote(
+                "", $"the offsets of the group '{group}' are not synchronized, because the group is in use in this cluster");
+        }
+        else if (error != ErrorCode.None)
+        {
+            context.Result.AddError($"cannot commit the offsets of the group '{group}': {error.ProtocolName()}");
+        }
+    }
+
+    private void Copy(SyncContext context, Topics topics, Reports reports, GroupPositions source, Action done) =>
+        store.Read(source.Group, local =>
+        {
+            if (local.Error != ErrorCode.None || !context.IsActive())
+            {
+                Report(context, source.Group, local.Error);
+                done();
+                return;
+            }
+
+            _known.TryAdd(source.Group, new KnownGroup { MayHaveOtherCopies = !_hasAllLocalGroups });
+            var group = _known[source.Group];
+            var (changed, deleted) = (FindChanged(context, topics, reports, source, local), FindDeleted(context, topics, source, local));
+            Write(context, source.Group, group, topics, changed, () =>
+            {
+                if (deleted.Count == 0)
+                {
+                    done();
+                    return;
+                }
+
+                store.Delete(source.Group, deleted, error =>
+                {
+                    Report(context, source.Group, error);
+                    done();
+                });
+            });
+        });
+
+    private Dictionary<TopicPartition, GroupPosition> FindChanged(
+        SyncContext context, Topics topics, Reports reports, GroupPositions source, GroupPositions local)
+    {
+        var (group, changed) = (_known[source.Group], new Dictionary<TopicPartition, GroupPosition>());
+        foreach (var (partition, original) in source.Positions)
+        {
+            if (!topics.TryGetValue(partition.Topic, out var topic) || FindEnd(context, topic, partition.Partition, reports) is not { } end)
+            {
+                continue;
+            }
+
+            var key = new TopicIdPartition(topic.Image.Id, partition.Partition);
+            var wanted = new GroupPosition(Math.Min(original.Offset, end), original.Metadata);
+            var current = local.Positions.GetValueOrDefault(partition, new GroupPosition(-1));
+            if (current.Offset == wanted.Offset && !current.HasLeaderEpoch)
+            {
+                group.Copied[key] = current.Offset;
+            }
+
+            var isRewound = original.Offset < current.Offset;
+            var hasOtherMetadata = wanted.Offset == current.Offset && wanted.Metadata != current.Metadata;
+            if (wanted.Offset > current.Offset || ((isRewound || hasOtherMetadata) && (IsFinal(topic) || group.MayBeCopy(key, current))))
+            {
+                changed[partition] = wanted;
+            }
+            else if (isRewound && current.HasLeaderEpoch)
+            {
+                context.Result.AddNote("", $"the group '{source.Group}' has read further in this cluster than in the source; a promotion "
+                    + "resets it to the source's offsets, unless it has members");
+            }
+        }
+
+        return changed;
+    }
+
+    // A position that is not known to be a copy may belong to a group that reads only in this cluster.
+    private List<TopicPartition> FindDeleted(SyncContext context, Topics topics, GroupPositions source, GroupPositions local)
+    {
+        var (group, deleted, isNoted) = (_known[source.Group], new List<TopicPartition>(), false);
+        foreach (var (partition, current) in local.Positions)
+        {
+            if (source.Positions.ContainsKey(partition) || !topics.TryGetValue(partition.Topic, out var topic)
+                || !topic.IsCurrent(context.Local.Image))
+            {
+                continue;
+            }
+
+            var key = new TopicIdPartition(topic.Image.Id, partition.Partition);
+            if (group.MayBeCopy(key, current) && group.Copied.ContainsKey(key))
+            {
+                deleted.Add(partition);
+            }
+            else if (group.MayBeCopy(key, current))
+            {
+                isNoted = true;
+                context.Result.AddNote("", $"the group '{source.Group}' has offsets of '{topic.Name}' only in this cluster");
+            }
+        }
+
+        if (source.Positions.Count == 0 && deleted.Count == 0 && !isNoted && (group.Copied.Count == 0 || local.Positions.Count == 0))
+        {
+            _known.Remove(source.Group);
+        }
+
+        return deleted;
+    }
+
+    private void Write(
+        SyncContext context, string name, KnownGroup group, Topics topics, Dictionary<TopicPartition, GroupPosition> changed, Action done)
+    {
+        if (changed.Count == 0)
+        {
+            done();
+            return;
+        }
+
+        store.Write(name, changed, error =>
+        {
+            Report(context, name, error);
+            foreach (var (partition, position) in changed)
+            {
+                var key = new TopicIdPartition(topics[partition.Topic].Image.Id, partition.Partition);
+                if (error == ErrorCode.None)
+                {
+                    group.Copied[key] = position.Offset;
+                }
+                else if (error.IsRetriable())
+                {
+                    // The coordinator may have stored the position.
+                    group.Copied.Remove(key);
+                    group.MayHaveOtherCopies = true;
+                }
+            }
+
+            done();
+        });
+    }
+
+    private sealed class KnownGroup
+    {
+        /// <summary>The local positions that came from the source.</summary>
+        public Dictionary<TopicIdPartition, long> Copied { get; } = [];
+
+        /// <summary>Whether the partitions that <see cref="Copied"/> lacks may have positions from the source too.</summary>
+        public bool MayHaveOtherCopies { get; set; }
+
+        public bool MayBeCopy(TopicIdPartition partition, GroupPosition current) =>
+            !current.HasLeaderEpoch && (Copied.TryGetValue(partition, out var offset) ? offset == current.Offset : MayHaveOtherCopies);
+    }
+}

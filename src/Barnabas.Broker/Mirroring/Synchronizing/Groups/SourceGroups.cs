@@ -1,0 +1,80 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Broker.Mirroring.Synchronizing.Groups;
+
+/// <summary>Lists and reads the source's groups. Errors are recorded in the context. Stateless.</summary>
+internal static class SourceGroups
+{
+    private const int GroupsPerRequest = 500;
+
+    /// <summary>This version addresses several groups.</summary>
+    private const short FirstBatchedFindVersion = 4;
+
+    /// <summary>Lists the groups that match the mirror's patterns. No broker lists a group while its coordinator moves.</summary>
+    public static void List(SyncContext context, MetadataResponse metadata, Action<List<ListGroupsResponse.ListedGroup>> done)
+    {
+        var (groups, request) = (new List<ListGroupsResponse.ListedGroup>(), new ListGroupsRequest());
+        var isSelected = context.Config.CreateMatcher(MirrorKeys.Groups);
+        SyncContext.ForEach(
+            metadata.Brokers.Select(broker => SourceCluster.ToAddress(broker.Host, broker.Port)).OfType<HostAndPort>(),
+            (broker, next) => context.Source.Send<ListGroupsResponse>(broker, request, context.Local.Loop, (response, error) =>
+            {
+                context.Result.AddError(error ?? Describe(response!.ErrorCode, $"list the groups of {broker}"));
+                groups.AddRange(response?.Groups.Where(group => isSelected(group.GroupId)) ?? []);
+                next();
+            }),
+            () => done(groups));
+    }
+
+    /// <summary>Reads the positions of groups. A group that does not exist has none.</summary>
+    /// <param name="context">The synchronization.</param>
+    /// <param name="store">The kind of the groups.</param>
+    /// <param name="address">A broker that responds.</param>
+    /// <param name="names">The groups.</param>
+    /// <param name="done">Receives the groups that could be read, and those that the principal may not describe.</param>
+    public static void Read(
+        SyncContext context, IOffsetStore store, HostAndPort address, IEnumerable<string> names, Action<List<GroupPositions>> done)
+    {
+        var groups = new List<GroupPositions>();
+        SyncContext.ForEach(names.Chunk(GroupsPerRequest), FindCoordinators, () => done(groups));
+
+        void FindCoordinators(string[] chunk, Action next) => context.Source.Send<FindCoordinatorResponse>(
+            address, new FindCoordinatorRequest { CoordinatorKeys = [.. chunk] }, context.Local.Loop, (response, error) =>
+            {
+                context.Result.AddError(error);
+                var isFound = (response?.Coordinators ?? []).ToLookup(each => each.ErrorCode == ErrorCode.None);
+                Add(isFound[false].Select(each => new GroupPositions(each.Key, each.ErrorCode)));
+                SyncContext.ForEach(
+                    isFound[true].GroupBy(each => SourceCluster.ToAddress(each.Host, each.Port), each => each.Key)
+                        .Where(coordinator => coordinator.Key is not null),
+                    (coordinator, read) => store.ReadSource(context, coordinator.Key!, coordinator, found =>
+                    {
+                        Add(found);
+                        read();
+                    }),
+                    next);
+            }, FirstBatchedFindVersion);
+
+        void Add(IEnumerable<GroupPositions> found)
+        {
+            foreach (var group in found)
+            {
+                if (group.Error is ErrorCode.None or ErrorCode.GroupIdNotFound or ErrorCode.GroupAuthorizationFailed)
+                {
+                    groups.Add(group);
+                }
+                else
+                {
+                    context.Result.AddError(Describe(group.Error, $"read the offsets of the source's group '{group.Group}'"));
+                }
+            }
+        }
+    }
+
+    private static string? Describe(ErrorCode error, string action) =>
+        error == ErrorCode.None ? null : $"cannot {action}: {error.ProtocolName()}";
+}
