@@ -46,7 +46,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
             (error, response) => Post(() => done(response, error)));
 
     /// <summary>Sets keys of a resource, and deletes those with the value null. <paramref name="done"/> receives any error.</summary>
-    public void SetConfigs(ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> values, Action<string?> done) =>
+    public void SetConfigs(ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> values, Action<ApiError> done) =>
         SendToController<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest
             {
@@ -63,8 +63,9 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
                     },
                 ],
             },
-            (response, error) => done(response?.Responses is not [var result] ? error.ProtocolName()
-                : result.ErrorCode == ErrorCode.None ? null : result.ErrorMessage ?? result.ErrorCode.ProtocolName()));
+            (response, error) => done(response?.Responses is [var result]
+                ? new ApiError(result.ErrorCode, result.ErrorMessage)
+                : new ApiError(error == ErrorCode.None ? ErrorCode.UnknownServerError : error, null)));
 
     /// <summary>Returns the status of the partitions of a mirror that this broker leads.</summary>
     public void DescribeLedPartitions(string mirror, Action<List<Mirrored>> done)

@@ -10,6 +10,8 @@ namespace Barnabas.Broker.Mirroring.Synchronizing;
 /// </summary>
 internal static class CopiedSettings
 {
+    private const string DeadLetterKey = "errors.deadletterqueue.group.enable";
+
     private static readonly string[] RetentionKeys = ["retention.ms", "retention.bytes"];
 
     private static readonly string[] RecordKeys =
@@ -25,7 +27,7 @@ internal static class CopiedSettings
     ];
 
     /// <summary>The keys to read from the source.</summary>
-    public static IEnumerable<string> Keys => [.. RecordKeys, .. RetentionKeys, .. ScheduleKeys];
+    public static IEnumerable<string> Keys => [.. RecordKeys, .. RetentionKeys, .. ScheduleKeys, DeadLetterKey];
 
     /// <summary>Returns the changes that give a topic the source's settings. A null value deletes its key.</summary>
     /// <param name="config">The mirror.</param>
@@ -40,6 +42,12 @@ internal static class CopiedSettings
         foreach (var key in ScheduleKeys.Where(source.ContainsKey))
         {
             wanted[key] = isSchedule && source[key] is [_, ..] value ? value : null;
+        }
+
+        // Kafka before 4.4 does not know this key, so only a dead-letter topic gets it.
+        if (source.TryGetValue(DeadLetterKey, out var text))
+        {
+            wanted[DeadLetterKey] = bool.TryParse(text, out var isEnabled) && isEnabled ? "true" : null;
         }
 
         return wanted.Where(setting => local?.Find(setting.Key) != setting.Value).ToDictionary();

@@ -31,8 +31,12 @@ internal sealed record SyncContext(TargetCluster Local, SourceCluster Source, Mi
         Local.SetConfigs(new ConfigResource(ConfigKind.Topic, topic.Name), values, error =>
         {
             // A rejection is expected if another request has changed the state first.
-            Result.AddError(error is null || !topic.IsCurrent(Local.Image) ? null : $"cannot update the topic '{topic.Name}': {error}");
-            done(error is null);
+            if (topic.IsCurrent(Local.Image))
+            {
+                Result.AddError($"cannot update the topic '{topic.Name}'", error);
+            }
+
+            done(error.IsNone);
         });
     }
 

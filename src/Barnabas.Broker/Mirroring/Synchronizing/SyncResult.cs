@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
@@ -30,6 +31,10 @@ internal sealed class SyncResult
 
     /// <summary>Records an error, unless it is null.</summary>
     public void AddError(string? error) => Error ??= error;
+
+    /// <summary>Records the response to a request, unless it is a success.</summary>
+    public void AddError(string failure, ApiError error) =>
+        AddError(error.IsNone ? null : $"{failure}: {error.Message ?? error.Error.ProtocolName()}");
 
     /// <summary>Records a note about a topic, or about the mirror if the topic is empty.</summary>
     public void AddNote(string topic, string text)

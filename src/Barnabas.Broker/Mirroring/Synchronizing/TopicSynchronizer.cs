@@ -56,8 +56,8 @@ internal sealed class TopicSynchronizer
         context.Local.SetConfigs(
             ConfigResource.ClusterDefault, [new(MirrorKeys.GetBrokerKey(context.Config.Name, MirrorKeys.ClusterId), clusterId)], error =>
             {
-                context.Result.AddError(error);
-                context.Result.IsIncomplete = error is null;
+                context.Result.AddError("cannot store the source's cluster ID", error);
+                context.Result.IsIncomplete = error.IsNone;
                 done();
             });
     }

@@ -20,7 +20,7 @@ internal sealed class CommittedOffsetStore(TargetCluster local) : IOffsetStore
     private const short FirstBatchedFetchVersion = 8, LastFetchVersionWithNames = 9;
 
     /// <inheritdoc/>
-    public bool Contains(ListGroupsResponse.ListedGroup group) => group.ProtocolType != "share";
+    public bool Contains(ListGroupsResponse.ListedGroup group) => group.ProtocolType != ShareOffsetStore.ProtocolType;
 
     /// <inheritdoc/>
     public void ReadSource(

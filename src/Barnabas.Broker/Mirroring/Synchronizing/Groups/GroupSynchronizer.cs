@@ -9,13 +9,14 @@ namespace Barnabas.Broker.Mirroring.Synchronizing.Groups;
 internal sealed class GroupSynchronizer(TargetCluster local)
 {
     private readonly SourceRotation _rotation = new();
-    private readonly OffsetSynchronizer[] _offsets = [new(new CommittedOffsetStore(local))];
+    private readonly OffsetSynchronizer[] _offsets = [new(new CommittedOffsetStore(local)), new(new ShareOffsetStore(local))];
+    private readonly GroupConfigSynchronizer _configs = new();
     private bool _hasLocalGroups;
 
     /// <summary>The source's groups that have offsets of mirror topics.</summary>
     public IEnumerable<string> Groups => _offsets.SelectMany(offsets => offsets.Groups);
 
-    /// <summary>Copies the offsets of some topics. Errors are recorded in the context.</summary>
+    /// <summary>Copies the offsets of some topics, and the configuration of their groups. Errors are recorded in the context.</summary>
     public void Run(SyncContext context, List<MirrorTopic> topics, Action done)
     {
         if (!context.Config.SynchronizesGroups)
@@ -64,7 +65,14 @@ internal sealed class GroupSynchronizer(TargetCluster local)
             context.Result.AddError($"the source does not have the topic '{missing.Name}'");
         }
 
-        SourceGroups.List(context, metadata, listed =>
-            SyncContext.ForEach(_offsets, (offsets, next) => offsets.Run(context, address, listed, confirmed, next), done));
+        var readers = new HashSet<string>(StringComparer.Ordinal);
+        SourceGroups.List(context, metadata, listed => SyncContext.ForEach(
+            _offsets,
+            (offsets, next) => offsets.Run(context, address, listed, confirmed, found =>
+            {
+                readers.UnionWith(found);
+                next();
+            }),
+            () => _configs.Run(context, address, listed, readers, done)));
     }
 }

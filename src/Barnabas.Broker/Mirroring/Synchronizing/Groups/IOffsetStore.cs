@@ -6,7 +6,7 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Mirroring.Synchronizing.Groups;
 
 /// <summary>The position of a group in one partition.</summary>
-/// <param name="Offset">The next record to read.</param>
+/// <param name="Offset">The next record to read, or -1 if a share group has not begun to read the partition.</param>
 /// <param name="Metadata">The text that was committed with the offset.</param>
 /// <param name="HasLeaderEpoch">Whether the offset has a leader epoch, which only a consumer of the same cluster commits.</param>
 internal readonly record struct GroupPosition(long Offset, string Metadata = "", bool HasLeaderEpoch = false);

@@ -34,7 +34,12 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     }
 
     /// <summary>Copies the positions in some topics. Errors are recorded in the context.</summary>
-    public void Run(SyncContext context, HostAndPort address, ListedGroups listed, Topics topics, Action done)
+    /// <param name="context">The synchronization.</param>
+    /// <param name="address">A source broker that responds.</param>
+    /// <param name="listed">The source's groups of all kinds that match the mirror's patterns.</param>
+    /// <param name="topics">The topics, by name.</param>
+    /// <param name="done">Receives the groups that read these topics in the source.</param>
+    public void Run(SyncContext context, HostAndPort address, ListedGroups listed, Topics topics, Action<IEnumerable<string>> done)
     {
         var names = listed.Where(store.Contains).Select(group => group.GroupId)
             .Union(_known.Keys.Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
@@ -51,16 +56,18 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
                 context.Result.AddNote("", $"the mirror's principal needs the Describe permission on the source's group '{denied.Group}'");
             }
 
-            groups.RemoveAll(group => group.Error == ErrorCode.GroupAuthorizationFailed
-                || !(_known.ContainsKey(group.Group) || group.Positions.Keys.Any(partition => topics.ContainsKey(partition.Topic))));
+            groups.RemoveAll(group => group.Error == ErrorCode.GroupAuthorizationFailed);
+            var readers = groups.Where(group => group.Positions.Keys.Any(partition => topics.ContainsKey(partition.Topic)))
+                .Select(group => group.Group).ToHashSet();
+            groups.RemoveAll(group => !readers.Contains(group.Group) && !_known.ContainsKey(group.Group));
             if (groups.Count == 0)
             {
-                done();
+                done(readers);
                 return;
             }
 
             context.Local.PrepareGroups(() => context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
-                SyncContext.ForEach(groups, (source, next) => Copy(context, topics, reports, source, next), done)));
+                SyncContext.ForEach(groups, (source, next) => Copy(context, topics, reports, source, next), () => done(readers))));
         });
     }
 
@@ -92,6 +99,10 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         {
             context.Result.AddNote(
                 "", $"the offsets of the group '{group}' are not synchronized, because the group is in use in this cluster");
+        }
+        else if (error == ErrorCode.UnsupportedVersion)
+        {
+            context.Result.AddNote("", $"the share group '{group}' is not synchronized, because this cluster has disabled share groups");
         }
         else if (error != ErrorCode.None)
         {
@@ -132,7 +143,9 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         SyncContext context, Topics topics, Reports reports, GroupPositions source, GroupPositions local)
     {
         var (group, changed) = (_known[source.Group], new Dictionary<TopicPartition, GroupPosition>());
-        foreach (var (partition, original) in source.Positions)
+
+        // Kafka also reports no start offset while a share coordinator is unavailable, so such a position changes nothing.
+        foreach (var (partition, original) in source.Positions.Where(position => position.Value.Offset >= 0))
         {
             if (!topics.TryGetValue(partition.Topic, out var topic) || FindEnd(context, topic, partition.Partition, reports) is not { } end)
             {
@@ -167,7 +180,7 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     private List<TopicPartition> FindDeleted(SyncContext context, Topics topics, GroupPositions source, GroupPositions local)
     {
         var (group, deleted, isNoted) = (_known[source.Group], new List<TopicPartition>(), false);
-        foreach (var (partition, current) in local.Positions)
+        foreach (var (partition, current) in local.Positions.Where(position => position.Value.Offset >= 0))
         {
             if (source.Positions.ContainsKey(partition) || !topics.TryGetValue(partition.Topic, out var topic)
                 || !topic.IsCurrent(context.Local.Image))

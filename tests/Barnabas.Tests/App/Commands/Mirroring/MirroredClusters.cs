@@ -22,7 +22,9 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
         var config = new Dictionary<string, string>(settings)
         {
             ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1",
-            ["group.initial.rebalance.delay.ms"] = "0",
+            ["group.initial.rebalance.delay.ms"] = "0", ["share.coordinator.state.topic.num.partitions"] = "1",
+            ["group.share.min.heartbeat.interval.ms"] = "100", ["group.share.heartbeat.interval.ms"] = "100",
+            ["group.share.assignment.interval.ms"] = "0",
         };
         return new(await EmbeddedCluster.StartAsync(1, new EmbeddedClusterOptions { Config = config }));
     }
