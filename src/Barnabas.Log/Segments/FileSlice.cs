@@ -84,7 +84,10 @@ public readonly struct FileSlice(SegmentLease lease, int position, int length)
     /// <summary>Whether the slice has no bytes. An empty slice holds no reference.</summary>
     public bool IsEmpty => length == 0;
 
-    /// <summary>The open file. Not valid for an empty slice.</summary>
+    /// <summary>
+    /// The source of the bytes below <see cref="End"/>. It may lack later bytes, so read those through <see cref="Lease"/>. Not valid for
+    /// an empty slice.
+    /// </summary>
     public IDiskFile Data => lease.GetData(position + length);
 
     /// <summary>The lease that keeps the file open. Not valid for an empty slice.</summary>

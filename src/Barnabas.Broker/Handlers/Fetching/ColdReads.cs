@@ -61,7 +61,8 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
 
         try
         {
-            blocks.ForEach(block => block.Load(slice.Data));
+            // A block extends beyond the slice, possibly to bytes that only the shared journal's cache has.
+            blocks.ForEach(block => block.Load(slice.Lease.Data));
         }
         catch (IOException)
         {
