@@ -14,8 +14,9 @@ public sealed class LogView
     // Positions in the active segment. -1 means that the position must be looked up.
     private readonly int _endPosition, _highWatermarkPosition, _lastStablePosition;
 
-    internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions)
+    internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions, LogGeneration generation)
     {
+        Generation = generation;
         Segments = segments;
         LogStartOffset = offsets.LogStart;
         LogEndOffset = offsets.LogEnd;
@@ -34,10 +35,14 @@ public sealed class LogView
             open.Segments,
             new LogOffsets(open.LogStartOffset, open.LogEndOffset, open.HighWatermark, open.LastStableOffset, open.FirstDirtyOffset),
             open.Epochs,
-            new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition)) => IsClosed = true;
+            new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition),
+            open.Generation) => IsClosed = true;
 
     /// <summary>Whether this is the final view of a closed or abandoned log. Reads return KAFKA_STORAGE_ERROR.</summary>
     public bool IsClosed { get; }
+
+    /// <summary>Identifies the truncations that precede this view, and shows whether another has begun.</summary>
+    public LogGeneration Generation { get; }
 
     /// <summary>The segments in offset order. The last is the active segment.</summary>
     internal Segment[] Segments { get; }

@@ -29,7 +29,7 @@ public sealed class PartitionLog
     private LeaderEpochs _epochs;
     private LogView _view;
     private long _logStart, _logEnd, _writtenEnd, _highWatermark; // _logEnd includes staged batches; views do not.
-    private int _generation;
+    private LogGeneration _generation = new();
 
     // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
     private long _durableEntriesStart = long.MaxValue, _journalSyncedEnd;
@@ -507,6 +507,7 @@ public sealed class PartitionLog
             return;
         }
 
+        _generation = _generation.End(offset);
         RunOrFail(() =>
         {
             Compaction.FinishSwap();
@@ -534,6 +535,7 @@ public sealed class PartitionLog
     public void TruncateFully(long newStart, long nowMs)
     {
         Check.That(!HasStaged && !IsInJournal);
+        _generation = _generation.End(truncatedTo: -1);
         RunOrFail(() =>
         {
             Compaction.FinishSwap();
@@ -655,7 +657,6 @@ public sealed class PartitionLog
 
     private void ApplyTruncation(Segment[] segments, long logEnd, LeaderEpochs epochs)
     {
-        _generation++;
         Compaction.OnTruncated(logEnd);
         _backlog.OnTruncated(segments, logEnd);
         _writer.Replace(segments);
@@ -672,7 +673,7 @@ public sealed class PartitionLog
         var undecided = _producers.Transactions.LastStableOffset(_highWatermark);
         var stable = Math.Min(_highWatermark, LogView.GetLastStableOffset(_writer.Segments, undecided, _logStart));
         var offsets = new LogOffsets(_logStart, _writtenEnd, _highWatermark, stable, Compaction.FirstDirtyOffset);
-        return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Find(Active, offsets));
+        return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Find(Active, offsets), _generation);
     }
 
     private void RunOrFail(Action action)

@@ -28,6 +28,12 @@ public sealed class LogCompaction
     internal long FirstDirtyOffset { get; private set; }
 
     /// <summary>
+    /// Whether no job may start or change the log, because it is being copied. A copy that has a key's old record would otherwise miss the
+    /// tombstone or the transaction marker that compaction removes before the copy reaches it.
+    /// </summary>
+    public bool IsPaused { get; set; }
+
+    /// <summary>
     /// Creates a job for the flushed part of the plan. Unflushed segments are excluded, because their pending flush would overwrite the new
     /// segment's files. Returns null if no dirty segment is flushed, a planned segment is no longer in the log, or the log has failed. Run
     /// the job on a background thread, call <see cref="Swap"/> after each cleaned group, then call <see cref="Complete"/>.
@@ -37,7 +43,7 @@ public sealed class LogCompaction
         var sources = plan.View.Segments.AsSpan(0, plan.View.FindSegmentIndex(plan.FirstUncleanableOffset));
 
         // The swap syncs the segments with the markers that the job has seen, so those must not be cached.
-        if (_log.IsFailed || _log.HasCachedBytes || _writer.IndexOf(sources) < 0)
+        if (IsPaused || _log.IsFailed || _log.HasCachedBytes || _writer.IndexOf(sources) < 0)
         {
             return null;
         }
@@ -72,7 +78,7 @@ public sealed class LogCompaction
     public SwapJob? Swap(CompactionJob job)
     {
         var group = job.Cleaned!;
-        if (_log.IsFailed || _writer.IndexOf(group.Old) < 0 || job.Generation != _truncations)
+        if (IsPaused || _log.IsFailed || _writer.IndexOf(group.Old) < 0 || job.Generation != _truncations)
         {
             return null;
         }

@@ -1,12 +1,12 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Log.Batches;
 
 namespace Barnabas.Log.Copying;
 
 /// <summary>
 /// Copies a log chunk by chunk from its published views, to move a replica to another log directory. Owned by one loop on the background
 /// pool; any thread may read <see cref="View"/>. Reading and writing are separate calls, so that a failure identifies the disk at fault.
+/// The copy follows the source's truncations and its log start offset. The source's compaction must be paused.
 /// </summary>
 public sealed class LogCopy : IDisposable
 {
@@ -14,10 +14,18 @@ public sealed class LogCopy : IDisposable
     private readonly PartitionLog _log;
     private BufferLease _buffer = BufferPool.RentUnpooled(ChunkBytes);
     private int _read;
-    private long _readFrom;
 
-    /// <summary>Copies into the given open log.</summary>
-    public LogCopy(PartitionLog log) => _log = log;
+    // The generation of the source that the copy matches.
+    private LogGeneration _generation;
+
+    /// <summary>
+    /// Copies into an open log, which must be empty, or be passed to <see cref="Reconcile"/> with the same view of the source.
+    /// </summary>
+    public LogCopy(PartitionLog log, LogView source)
+    {
+        _log = log;
+        _generation = source.Generation;
+    }
 
     /// <summary>The destination log.</summary>
     public PartitionLog Log => _log;
@@ -26,35 +34,17 @@ public sealed class LogCopy : IDisposable
     public LogView View => _log.View;
 
     /// <summary>
-    /// Returns the offset at which a copy must start: the base offset of the first batch, which may precede the log start offset. Blocks.
-    /// </summary>
-    /// <exception cref="IOException">The source disk failed.</exception>
-    public static long GetStartOffset(Func<LogView> source)
-    {
-        var slice = Slice(source, out var view, view => view.LogStartOffset);
-        if (slice.Bytes.IsEmpty)
-        {
-            return view.LogStartOffset;
-        }
-
-        try
-        {
-            Span<byte> header = stackalloc byte[StoredBatch.HeaderBytes];
-            var read = slice.Bytes.Data.Read(header[..Math.Min(header.Length, slice.Bytes.Length)], slice.Bytes.Position);
-            return StoredBatch.TryRead(header[..read], out var first) ? first.BaseOffset : view.LogStartOffset;
-        }
-        finally
-        {
-            slice.Bytes.Release();
-        }
-    }
-
-    /// <summary>
     /// Truncates a copy from an earlier run to the point where its leader epochs diverge from the source. Returns false if no part of the
     /// copy is known to match, in which case the caller must start a new copy. Blocks.
     /// </summary>
-    public bool Reconcile(LogView source, long nowMs)
+    public bool Reconcile(LogView source)
     {
+        // Compaction may have run since the earlier copy stopped.
+        if (source.FirstDirtyOffset > _log.LogEndOffset)
+        {
+            return false;
+        }
+
         while (true)
         {
             var end = source.Epochs.GetEndOffset(_log.LatestEpoch, source.LogEndOffset);
@@ -80,55 +70,57 @@ public sealed class LogCopy : IDisposable
     }
 
     /// <summary>
-    /// Reads the next chunk of the source, or returns false if there is none. Blocks. <paramref name="error"/> receives any log error:
-    /// CORRUPT_MESSAGE in a corrupt range, or KAFKA_STORAGE_ERROR if the log is closed.
+    /// Removes what the source has lost since the last call: the records that it has truncated, or everything if its log start offset has
+    /// passed the copy. Call it before <see cref="Read"/>, with the same view. Blocks.
     /// </summary>
-    /// <exception cref="IOException">The source disk failed.</exception>
-    public bool Read(Func<LogView> source, out ErrorCode error)
+    /// <exception cref="IOException">The destination disk failed.</exception>
+    public void Follow(LogView source, long nowMs)
     {
-        var slice = Slice(source, out var view, view => Math.Max(_log.LogEndOffset, view.LogStartOffset));
-        error = slice.ErrorCode;
-        if (slice.Bytes.IsEmpty)
+        var truncatedTo = _generation.FindLowestTruncation(source.Generation);
+        _generation = source.Generation;
+        var keepsRecords = truncatedTo > View.LogStartOffset;
+        if (keepsRecords)
         {
-            return false;
+            _log.TruncateTo(truncatedTo);
         }
 
-        try
+        if (!keepsRecords || source.LogStartOffset < View.LogStartOffset || source.LogStartOffset > _log.LogEndOffset)
         {
-            if (slice.Bytes.Length > _buffer.CapacityBytes)
-            {
-                _buffer.Release();
-                _buffer = BufferPool.RentUnpooled(slice.Bytes.Length);
-            }
-
-            _readFrom = Math.Max(_log.LogEndOffset, view.LogStartOffset);
-            _read = slice.Bytes.Data.Read(_buffer.Piece(0, slice.Bytes.Length).Span, slice.Bytes.Position);
-            return _read == slice.Bytes.Length
-                ? true
-                : throw new IOException($"The log of {_log.Partition} ends unexpectedly at offset {_readFrom}");
-        }
-        finally
-        {
-            slice.Bytes.Release();
+            _log.TruncateFully(source.LogStartOffset, nowMs);
         }
     }
 
     /// <summary>
-    /// Writes the chunk that was read. Returns false, and writes nothing, if it does not consist of valid batches. Blocks.
+    /// Reads the next chunk of the source, or returns false if there is none or the view is outdated. Blocks. <paramref name="error"/>
+    /// receives any log error: CORRUPT_MESSAGE in a corrupt range, or KAFKA_STORAGE_ERROR if the log is closed.
+    /// </summary>
+    /// <exception cref="IOException">The source disk failed, or the log is corrupt.</exception>
+    public bool Read(LogView source, out ErrorCode error)
+    {
+        Check.That(source.Generation == _generation);
+        error = ErrorCode.None;
+        try
+        {
+            return ReadChunk(source, ref error) && !source.Generation.HasEnded;
+        }
+        catch (IOException) when (source.Generation.HasEnded)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Writes the chunk that was read from this view. Returns false, and writes nothing, if it does not consist of valid batches. Blocks.
     /// </summary>
     /// <exception cref="IOException">The destination disk failed.</exception>
     public bool Write(LogView source, long nowMs)
     {
         var chunk = _buffer.Piece(0, _read);
-        if (!StoredBatch.TryRead(chunk.Span, out var first))
-        {
-            return false;
-        }
 
-        if (_readFrom > _log.LogEndOffset)
+        // The source's log start offset is inside its first batch, which is copied whole.
+        if (_log.FindOverlappingBatchStart(chunk) is >= 0 and var start)
         {
-            // The source's log start offset has moved past the end of the copy.
-            _log.TruncateFully(first.BaseOffset, nowMs);
+            _log.TruncateFully(start, nowMs);
         }
 
         if (_log.AppendVerbatim(chunk, nowMs).ErrorCode != ErrorCode.None)
@@ -154,7 +146,7 @@ public sealed class LogCopy : IDisposable
     /// <exception cref="IOException">The destination disk failed.</exception>
     public void Complete(LogView source)
     {
-        Check.That(_log.LogEndOffset == source.LogEndOffset);
+        Check.That(_log.LogEndOffset == source.LogEndOffset && source.Generation == _generation);
         _log.Publish(Math.Max(_log.View.HighWatermark, source.HighWatermark));
         _log.AdvanceLogStart(source.LogStartOffset);
         _log.Close();
@@ -163,16 +155,30 @@ public sealed class LogCopy : IDisposable
     /// <summary>Releases the buffer. The caller remains responsible for closing the log.</summary>
     public void Dispose() => _buffer.Release();
 
-    private static LogSlice Slice(Func<LogView> source, out LogView view, Func<LogView, long> from)
+    private bool ReadChunk(LogView source, ref ErrorCode error)
     {
-        while (true)
+        var slice = source.Slice(Math.Max(_log.LogEndOffset, source.LogStartOffset), ChunkBytes, ReadLimit.LogEnd, minOneBatch: true);
+        if (slice.Bytes.IsEmpty)
         {
-            view = source();
-            var slice = view.Slice(from(view), ChunkBytes, ReadLimit.LogEnd, minOneBatch: true);
-            if (!slice.IsStale)
+            error = slice.IsStale ? ErrorCode.None : slice.ErrorCode;
+            return false;
+        }
+
+        try
+        {
+            if (slice.Bytes.Length > _buffer.CapacityBytes)
             {
-                return slice;
+                _buffer.Release();
+                _buffer = BufferPool.RentUnpooled(slice.Bytes.Length);
             }
+
+            _read = slice.Bytes.Length;
+            slice.Bytes.ReadExactly(_buffer.Piece(0, _read).Span);
+            return true;
+        }
+        finally
+        {
+            slice.Bytes.Release();
         }
     }
 }

@@ -81,7 +81,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
     /// unflushed, the recovery point advances early and the flushes of other logs are not delayed. <paramref name="endOffset"/> is the base
     /// offset of the active segment.
     /// </summary>
-    internal FlushJob TakeOldest(long endOffset, int generation, LeaderEpochs epochs)
+    internal FlushJob TakeOldest(long endOffset, LogGeneration generation, LeaderEpochs epochs)
     {
         if (_sealed.Count <= MaxSealedPerJob)
         {
@@ -101,7 +101,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory, LogCloser close
     }
 
     /// <summary>Creates a job for the entire backlog.</summary>
-    internal FlushJob Take(Segment? active, long endOffset, int generation, LeaderEpochs epochs)
+    internal FlushJob Take(Segment? active, long endOffset, LogGeneration generation, LeaderEpochs epochs)
     {
         var job = new FlushJob(disk, directory)
         {

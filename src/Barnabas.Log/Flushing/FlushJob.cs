@@ -26,7 +26,7 @@ public sealed class FlushJob
     /// <summary>
     /// The log's truncation count when the job was created. A job from before a truncation must not advance the recovery point.
     /// </summary>
-    internal int Generation { get; init; }
+    internal LogGeneration? Generation { get; init; }
 
     /// <summary>The sealed segments whose indexes have not been written yet.</summary>
     internal Segment[] Sealed { get; init; } = [];

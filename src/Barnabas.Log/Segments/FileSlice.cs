@@ -101,6 +101,14 @@ public readonly struct FileSlice(SegmentLease lease, int position, int length)
     /// <summary>The position after the last byte in the file.</summary>
     public int End => position + length;
 
+    /// <summary>Fills the buffer from the start of the slice. Blocks.</summary>
+    /// <exception cref="IOException">The disk failed, or the file is shorter than the slice.</exception>
+    public void ReadExactly(Span<byte> buffer)
+    {
+        var data = Data;
+        CorruptLogException.ThrowIfShort(data, position + data.Read(buffer, position), position + buffer.Length);
+    }
+
     /// <summary>Adds a reference. The caller must already hold one.</summary>
     public void Retain()
     {

@@ -37,7 +37,7 @@ internal sealed class MovedLog
     public void Move()
     {
         using var to = Open(To);
-        using var copy = new LogCopy(to.CreateFuture(_topic.Partition, _topic.Id, new Uuid(3, 3), Config, 0, 0).Log);
+        using var copy = new LogCopy(to.CreateFuture(_topic.Partition, _topic.Id, new Uuid(3, 3), Config, 0, 0).Log, _topic.Log.View);
         CopyAll(copy);
         copy.Flush();
         Fill(3);
@@ -82,7 +82,7 @@ internal sealed class MovedLog
 
     private void CopyAll(LogCopy copy)
     {
-        while (copy.Read(() => _topic.Log.View, out var error))
+        while (copy.Read(_topic.Log.View, out var error))
         {
             Assert.Equal(ErrorCode.None, error);
             Assert.True(copy.Write(_topic.Log.View, 0));

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
 using Barnabas.Protocol.Records;
+using Barnabas.Tests.Log.Compaction;
 
 namespace Barnabas.Tests.Log;
 
@@ -28,7 +29,7 @@ public sealed class LogCopyTests : IDisposable
 
         // This offset is inside a batch, which is copied whole.
         _source.Log.AdvanceLogStart(4);
-        using var copy = new LogCopy(_target.Open(logStart: LogCopy.GetStartOffset(() => _source.Log.View)).Log);
+        using var copy = new LogCopy(_target.Open(logStart: 4).Log, _source.Log.View);
         CopyAll(copy);
         copy.Complete(_source.Log.View);
         Assert.Equal(4, copy.View.LogStartOffset);
@@ -44,7 +45,7 @@ public sealed class LogCopyTests : IDisposable
     public void Copy_restarts_when_the_log_start_passes_it()
     {
         AppendMany(_source, 10, epoch: 0);
-        using var copy = new LogCopy(_target.Open().Log);
+        using var copy = new LogCopy(_target.Open().Log, _source.Log.View);
         CopyPiece(copy);
         AppendMany(_source, 20, epoch: 0);
         _source.Log.AdvanceLogStart(27);
@@ -67,7 +68,7 @@ public sealed class LogCopyTests : IDisposable
         _source.Log.WriteStaged();
         lease.Release();
         _source.Log.Publish(3);
-        using var copy = new LogCopy(_target.Open().Log);
+        using var copy = new LogCopy(_target.Open().Log, _source.Log.View);
         CopyAll(copy);
         Assert.Equal((3L, 4L), (copy.View.HighWatermark, copy.View.LogEndOffset));
         _source.Log.Publish(4);
@@ -80,14 +81,14 @@ public sealed class LogCopyTests : IDisposable
     {
         AppendMany(_source, 5, epoch: 0);
         AppendMany(_source, 5, epoch: 1);
-        using var copy = new LogCopy(_target.Open().Log);
+        using var copy = new LogCopy(_target.Open().Log, _source.Log.View);
         CopyAll(copy);
 
         // A power failure lost the last three records, and new records took their offsets.
         _source.Log.TruncateTo(7);
         _source.Log.StartEpoch(2);
         AppendMany(_source, 6, epoch: 2);
-        Assert.True(copy.Reconcile(_source.Log.View, _source.NowMs));
+        Assert.True(copy.Reconcile(_source.Log.View));
         Assert.Equal(7, copy.Log.LogEndOffset);
         CopyAll(copy);
         copy.Complete(_source.Log.View);
@@ -98,10 +99,10 @@ public sealed class LogCopyTests : IDisposable
     public void Copy_that_is_ahead_is_truncated_to_the_log()
     {
         AppendMany(_source, 10, epoch: 3);
-        using var copy = new LogCopy(_target.Open().Log);
+        using var copy = new LogCopy(_target.Open().Log, _source.Log.View);
         CopyAll(copy);
         _source.Log.TruncateTo(6);
-        Assert.True(copy.Reconcile(_source.Log.View, _source.NowMs));
+        Assert.True(copy.Reconcile(_source.Log.View));
         Assert.Equal(6, copy.Log.LogEndOffset);
     }
 
@@ -110,8 +111,64 @@ public sealed class LogCopyTests : IDisposable
     {
         AppendMany(_source, 10, epoch: 3);
         AppendMany(_target, 4, epoch);
-        using var copy = new LogCopy(_target.Log);
-        Assert.False(copy.Reconcile(_source.Log.View, _source.NowMs));
+        using var copy = new LogCopy(_target.Log, _source.Log.View);
+        Assert.False(copy.Reconcile(_source.Log.View));
+    }
+
+    [Theory, InlineData(0, 0), InlineData(4, 0), InlineData(4, 1), InlineData(9, 1)]
+    public void Running_copy_follows_truncations_that_appends_have_hidden(int truncatedTo, int nextEpoch)
+    {
+        AppendMany(_source, 10, epoch: 0);
+        using var copy = new LogCopy(_target.Open().Log, _source.Log.View);
+        CopyAll(copy);
+        _source.Log.TruncateTo(truncatedTo);
+        while (_source.Log.LogEndOffset < 20)
+        {
+            _source.Append(1, valueBytes: 70, epoch: nextEpoch);
+        }
+
+        _source.Log.TruncateTo(15);
+        CopyAll(copy);
+        copy.Complete(_source.Log.View);
+        Assert.Equal(BytesFrom(_source, 0), BytesFrom(Reopened(start: 0, end: 15), 0));
+    }
+
+    [Theory, InlineData(2), InlineData(8)]
+    public void Running_copy_restarts_with_its_source(int newStart)
+    {
+        AppendMany(_source, 10, epoch: 0);
+        _source.Log.AdvanceLogStart(5);
+        using var copy = new LogCopy(_target.Open(logStart: 5).Log, _source.Log.View);
+        CopyAll(copy);
+        _source.Log.TruncateFully(newStart, _source.NowMs);
+        AppendMany(_source, 12 - newStart, epoch: 1);
+        CopyAll(copy);
+        copy.Complete(_source.Log.View);
+        Assert.Equal(BytesFrom(_source, newStart), BytesFrom(Reopened(newStart, end: 12), newStart));
+    }
+
+    [Fact]
+    public void Chunk_of_a_view_from_before_a_truncation_is_not_read()
+    {
+        AppendMany(_source, 5, epoch: 0);
+        var view = _source.Log.View;
+        using var copy = new LogCopy(_target.Open().Log, view);
+        _source.Log.TruncateTo(2);
+        Assert.Equal((false, ErrorCode.None), (copy.Read(view, out var error), error));
+    }
+
+    [Fact]
+    public void Earlier_copy_is_not_resumed_if_the_source_was_compacted_beyond_it()
+    {
+        using var source = new CompactedLog();
+        source.Append("a=1");
+        AppendMany(_target, 1, epoch: 0);
+        source.Append("a=2");
+        source.Roll();
+        using var copy = new LogCopy(_target.Log, source.View);
+        Assert.True(copy.Reconcile(source.View));
+        source.CleanAll();
+        Assert.False(copy.Reconcile(source.View));
     }
 
     private static void AppendMany(LogFixture log, int count, int epoch)
@@ -154,7 +211,8 @@ public sealed class LogCopyTests : IDisposable
 
     private bool CopyPiece(LogCopy copy)
     {
-        var isRead = copy.Read(() => _source.Log.View, out var error);
+        copy.Follow(_source.Log.View, _source.NowMs);
+        var isRead = copy.Read(_source.Log.View, out var error);
         Assert.Equal(ErrorCode.None, error);
         return isRead
             && (copy.Write(_source.Log.View, _source.NowMs) ? true : throw new InvalidOperationException("the copy rejected the batches"));

@@ -50,11 +50,6 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>The future log that was left from before the restart, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }
 
-    /// <summary>
-    /// The source's first dirty offset when copying began, or -1 if unknown. Later compaction may not be reflected in the copy.
-    /// </summary>
-    internal long FirstDirtyOffset { get; set; } = -1;
-
     internal MoveStage Stage { get; set; }
 
     /// <summary>Called once with the result.</summary>

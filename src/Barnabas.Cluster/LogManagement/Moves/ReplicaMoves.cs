@@ -56,7 +56,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
 
         _moves.Add(move);
-        Step(move);
+        PauseCompaction(move, isPaused: true, () => Post(() => Step(move)));
     }));
 
     /// <summary>Closes the future logs so that the next startup resumes them, then runs <paramref name="done"/>. Thread-safe.</summary>
@@ -65,7 +65,12 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         _isStopped = true;
         foreach (var move in _moves)
         {
-            TryOnDestination(move, () => move.Copy?.Log.Close());
+            // The next startup compares leader epochs, which do not show a truncation within one epoch, as that of a mirror topic.
+            TryOnDestination(move, () =>
+            {
+                move.Copy?.Follow(move.Source.View, dependencies.Loop.NowWallMs);
+                move.Copy?.Log.Close();
+            });
             Release(move);
             move.Ended!(MoveResult.Stopped);
         }
@@ -95,18 +100,17 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             return;
         }
 
-        if (!TryCopy(move, () => move.Source.View, out var bytes))
+        var view = move.Source.View;
+        if (!TryCopy(move, view, out var bytes))
         {
             Abort(move);
             return;
         }
 
         _debtBytes += bytes;
-
-        var view = move.Source.View;
         if (bytes == 0 && move.Copy!.Log.LogEndOffset < view.LogEndOffset)
         {
-            // The source log ends with offsets that no batch covers, so the copy cannot reach its end. Wait for the next append.
+            // The view is outdated, or the source log ends with offsets that no batch covers, so that the copy must wait for an append.
             Schedule(RetryUs, () => Step(move));
         }
         else if (view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > FinalCopyBytes)
@@ -158,7 +162,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         var bytes = 0;
         do
         {
-            if (!isComplete || !TryCopy(move, () => last, out bytes))
+            if (!isComplete || !TryCopy(move, last, out bytes))
             {
                 Abort(move);
                 return;
@@ -166,11 +170,13 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
         while (bytes > 0);
 
+        // A copy from before the restart may have records that the source has compacted since.
+        var firstDirtyOffset = move.Leftover is null ? last.FirstDirtyOffset : -1;
         PartitionLog? log = null;
         var isDone = move.Copy!.Log.LogEndOffset == last.LogEndOffset && TryOnDestination(move, () =>
         {
             move.Copy.Complete(last);
-            log = move.To.Files.Promote(move.Copy.Log, move.FirstDirtyOffset, dependencies.Loop.NowWallMs).Log;
+            log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs).Log;
         });
         if (!isDone)
         {
@@ -181,83 +187,64 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         End(move, new MoveResult(log, null));
     }
 
-    // Copies one chunk. Returns false if the move cannot continue.
-    private bool TryCopy(ReplicaMove move, Func<LogView> source, out int bytes)
+    // Copies one chunk of a view. Returns false if the move cannot continue.
+    private bool TryCopy(ReplicaMove move, LogView source, out int bytes)
     {
         bytes = 0;
-        var isRead = false;
-        var error = ErrorCode.None;
+        var nowMs = dependencies.Loop.NowWallMs;
+        if (!TryOnDestination(move, () => (move.Copy ?? Open(move, source)).Follow(source, nowMs)))
+        {
+            return false;
+        }
+
+        var copy = move.Copy!;
         try
         {
-            if (move.Copy is null && !TryOpen(move, source))
+            if (!copy.Read(source, out var error))
             {
-                return false;
+                return error == ErrorCode.None || ReportFailure(move, $"reading the log failed with {error}");
             }
-
-            isRead = move.Copy!.Read(source, out error);
         }
         catch (IOException e)
         {
             move.Source.ReadFailed(e);
-            return false;
-        }
-
-        if (error != ErrorCode.None)
-        {
-            dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: reading the log failed with {error}");
-            return false;
-        }
-
-        var view = source();
-        if (!isRead && view.LogStartOffset == view.LogEndOffset && move.Copy.Log.LogEndOffset < view.LogEndOffset)
-        {
-            // All records were deleted during the move.
-            return TryOnDestination(move, () => move.Copy.Log.TruncateFully(view.LogEndOffset, dependencies.Loop.NowWallMs));
+            return ReportFailure(move, e.Message);
         }
 
         // The settings are read after the batches, so they include a promotion that the batches follow.
-        move.Copy.Log.Config = move.Source.State.Config;
-        var before = move.Copy.View.SizeBytes;
-        var isValid = true;
-        if (!isRead || (TryOnDestination(move, () => isValid = move.Copy.Write(source(), dependencies.Loop.NowWallMs)) && isValid))
+        copy.Log.Config = move.Source.State.Config;
+        var before = copy.View.SizeBytes;
+        var isValid = false;
+        if (!TryOnDestination(move, () => isValid = copy.Write(source, nowMs)))
         {
-            bytes = isRead ? (int)Math.Max(1, move.Copy.View.SizeBytes - before) : 0;
-            return true;
+            return false;
         }
 
-        if (!isValid)
-        {
-            dependencies.Report(
-                $"cannot move {move.Source.Partition} out of {move.From.Files.Path}: the log contains a batch that cannot be copied");
-        }
-
-        return false;
+        bytes = (int)Math.Max(1, copy.View.SizeBytes - before);
+        return isValid || ReportFailure(move, "the log contains a batch that cannot be copied");
     }
 
-    private bool TryOpen(ReplicaMove move, Func<LogView> source)
+    private LogCopy Open(ReplicaMove move, LogView source)
     {
-        var start = LogCopy.GetStartOffset(source);
-        var config = move.Source.State.Config;
-        return TryOnDestination(move, () =>
+        var (config, nowMs) = (move.Source.State.Config, dependencies.Loop.NowWallMs);
+        var opened = move.Leftover is { } leftover
+            ? move.To.Files.OpenFuture(leftover, config, nowMs)
+            : move.To.Files.CreateFuture(
+                move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, source.LogStartOffset, nowMs);
+        var copy = move.Copy = new LogCopy(opened.Log, source);
+        if (move.Leftover is not null && !copy.Reconcile(source))
         {
-            if (move.Leftover is { } leftover)
-            {
-                var found = move.To.Files.OpenFuture(leftover, config, dependencies.Loop.NowWallMs).Log;
-                move.Copy = new LogCopy(found);
-                if (move.Copy.Reconcile(source(), dependencies.Loop.NowWallMs))
-                {
-                    return;
-                }
+            copy.Log.TruncateFully(source.LogStartOffset, nowMs);
+        }
 
-                found.TruncateFully(start, dependencies.Loop.NowWallMs);
-                return;
-            }
+        return copy;
+    }
 
-            move.FirstDirtyOffset = source().FirstDirtyOffset;
-            move.Copy = new LogCopy(move.To.Files.CreateFuture(
-                move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, start,
-                dependencies.Loop.NowWallMs).Log);
-        });
+    // Always returns false.
+    private bool ReportFailure(ReplicaMove move, string reason)
+    {
+        dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: {reason}");
+        return false;
     }
 
     // Discard the future log unless the source has failed. In that case the future log may be the best remaining copy, and the next startup
@@ -279,6 +266,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 : move.To.Files.MarkDeleted(copy.Log.DirectoryPath, move.Source.Partition, dependencies.Randomness.NextUuid()));
         }
 
+        PauseCompaction(move, isPaused: false, static () => { });
         End(move, new MoveResult(null, leftover));
     }
 
@@ -288,6 +276,13 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         _moves.Remove(move);
         move.Ended!(result);
     }
+
+    // A later move of the same log posts to the same shard, so the last change wins.
+    private static void PauseCompaction(ReplicaMove move, bool isPaused, Action done) => move.Source.Shard.Loop.Post(new ActionTask(() =>
+    {
+        move.Source.Log.Compaction.IsPaused = isPaused;
+        done();
+    }));
 
     private static void Release(ReplicaMove move)
     {
@@ -309,7 +304,11 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         catch (ResourceExhaustedException e)
         {
             move.To.Health.OnResourceExhausted(e);
-            dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: {e.Message}");
+            ReportFailure(move, e.Message);
+        }
+        catch (CorruptLogException e)
+        {
+            ReportFailure(move, e.Message);
         }
         catch (IOException e)
         {

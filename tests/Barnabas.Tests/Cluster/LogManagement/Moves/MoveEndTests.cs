@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
+using Barnabas.Protocol.Records;
 using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
@@ -106,9 +107,9 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
-    public void Unreadable_source_log_fails_only_the_source_directory()
+    public void Short_source_segment_fails_only_the_move()
     {
-        _fixture.MoveSlowly(_fixture.B);
+        var move = _fixture.MoveSlowly(_fixture.B);
         var path = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ElementAt(1);
         using (var file = File.OpenWrite(path))
         {
@@ -117,9 +118,9 @@ public sealed class MoveEndTests : IDisposable
 
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
-        Assert.Empty(_fixture.InProgress);
-        Assert.Equal((false, true), (_fixture.A.IsOnline, _fixture.B.IsOnline));
-        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Find()!.Failure!.Error);
+        Assert.True(_fixture.B.IsOnline);
+        Assert.Contains(path, Assert.Single(_fixture.Reports));
+        Assert.Same(move.Source, _fixture.Find());
     }
 
     [Fact]
@@ -139,19 +140,26 @@ public sealed class MoveEndTests : IDisposable
         AssertStays(move);
     }
 
-    [Fact]
-    public void Log_truncated_below_its_future_log_is_not_moved()
+    [Theory, InlineData(true, 0), InlineData(true, 20), InlineData(false, 0), InlineData(false, 20)]
+    public void Moved_log_has_the_records_that_replaced_truncated_ones(bool isCopying, int appended)
     {
-        var move = _fixture.MoveSlowly(_fixture.B);
-        MovesFixture.OnShard(move.Source, () =>
+        var source = (isCopying ? _fixture.MoveSlowly(_fixture.B) : _fixture.MoveUntilAssigning(_fixture.B)).Source;
+        MovesFixture.OnShard(source, () =>
         {
-            move.Source.Log.TruncateTo(1);
-            move.Source.OnLogTruncated();
+            source.Log.TruncateTo(1);
+            source.OnLogTruncated();
         });
+        for (var i = 0; i < appended; i++)
+        {
+            _fixture.Append(source, LogFixture.Batch(1, new BatchOptions(), valueBytes: 7));
+        }
+
+        var expected = LogFixture.ReadAll(source.View, 0).ConvertAll(batch => (batch.BaseOffset, batch.Crc));
         _fixture.BytesPerSecond = long.MaxValue;
+        _fixture.Respond();
         _fixture.Advance(200);
-        Assert.Contains("reading the log failed with OffsetOutOfRange", Assert.Single(_fixture.Reports));
-        AssertStays(move);
+        Assert.Same(_fixture.B.Health, _fixture.Find()!.Shard.Health);
+        Assert.Equal(expected, LogFixture.ReadAll(_fixture.Find()!.View, 0).ConvertAll(batch => (batch.BaseOffset, batch.Crc)));
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public sealed class MovedCleaningTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
-    public void Records_compacted_after_they_were_copied_are_dirty_in_the_moved_log()
+    public void Log_is_not_compacted_during_its_move_and_keeps_its_first_dirty_offset()
     {
         _fixture.CreateTopic("t");
         Write();
@@ -29,12 +29,30 @@ public sealed class MovedCleaningTests : IDisposable
         Assert.InRange(cleanedBefore, 1, 24);
         Write();
         _fixture.MoveUntilAssigning(_fixture.B);
-        Clean();
-        Assert.True(_fixture.Find()!.View.FirstDirtyOffset > cleanedBefore);
+        Assert.Null(Begin());
         _fixture.Respond();
         _fixture.Advance(1);
         Assert.Equal((0, "t-0"), (_fixture.ListDirectory("a").Length, _fixture.ListDirectory("b").Single()));
         Assert.Equal(cleanedBefore, _fixture.Find()!.View.FirstDirtyOffset);
+    }
+
+    [Fact]
+    public void Compaction_that_began_before_a_move_changes_nothing_and_resumes_after_a_cancellation()
+    {
+        _fixture.CreateTopic("t");
+        Write();
+        using var job = Begin()!;
+        _fixture.MoveUntilAssigning(_fixture.B);
+        while (job.Step(4096) != CompactionStep.Cleaned)
+        {
+        }
+
+        Assert.Null(_fixture.Find()!.Log.Compaction.Swap(job));
+        Assert.Equal(ErrorCode.None, _fixture.RequestMove(_fixture.A));
+        _fixture.Respond();
+        _fixture.Advance(1);
+        using var next = Begin();
+        Assert.NotNull(next);
     }
 
     private void Write()
@@ -49,12 +67,17 @@ public sealed class MovedCleaningTests : IDisposable
         _fixture.Pump();
     }
 
-    private void Clean() => MovesFixture.OnShard(_fixture.Find()!, () =>
+    private CompactionJob? Begin()
     {
         var log = _fixture.Find()!.Log;
         CompactedLog.Flush(log);
         var order = new CompactionOptions(_fixture.Config, _fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2));
-        using var job = log.Compaction.Begin(CompactionPlan.Create(log.View, _fixture.Config, _fixture.Host.WallMs)!, order)!;
-        CompactedLog.Run(log, job);
+        return log.Compaction.Begin(CompactionPlan.Create(log.View, _fixture.Config, _fixture.Host.WallMs)!, order);
+    }
+
+    private void Clean() => MovesFixture.OnShard(_fixture.Find()!, () =>
+    {
+        using var job = Begin()!;
+        CompactedLog.Run(_fixture.Find()!.Log, job);
     });
 }
