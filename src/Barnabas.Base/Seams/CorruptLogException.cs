@@ -8,16 +8,16 @@ namespace Barnabas.Base.Seams;
 /// <param name="cause">The exception of the decoder, if any.</param>
 public sealed class CorruptLogException(string message, Exception? cause = null) : IOException(message, cause)
 {
-    /// <summary>Creates the exception for a file that ends at a position before the expected end.</summary>
-    public static CorruptLogException FromShortRead(IByteSource file, long position) =>
-        new($"{(file as IDiskFile)?.Path ?? "a segment"} ends unexpectedly at byte {position}");
+    /// <summary>Creates the exception for a file that ends before the expected end, at a place such as "at byte 7".</summary>
+    public static CorruptLogException FromShortRead(IByteSource file, string place) =>
+        new($"{(file as IDiskFile)?.Path ?? "a segment"} ends unexpectedly {place}");
 
     /// <summary>Throws if a read ended at a position before the expected end.</summary>
     public static void ThrowIfShort(IByteSource file, long position, long end)
     {
         if (position < end)
         {
-            throw FromShortRead(file, position);
+            throw FromShortRead(file, $"at byte {position}");
         }
     }
 }

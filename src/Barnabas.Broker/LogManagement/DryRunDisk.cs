@@ -3,15 +3,19 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// A disk for dry runs: it reads from a real disk, keeps all changes in memory and discards them when disposed. Suitable only for small
-/// changes, such as opening a log. Owned by one thread.
+/// A disk for dry runs: it reads from a real disk, keeps all changes in memory and discards them when disposed. A changed file stays in
+/// memory from its first changed byte on. Owned by one thread.
 /// </summary>
 internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
 {
     // The files that were opened or changed, by path; null for a deleted file.
     private readonly Dictionary<string, DryRunFile?> _changed = new(StringComparer.Ordinal);
     private readonly HashSet<string> _createdDirectories = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _deletedDirectories = new(StringComparer.Ordinal);
     private readonly List<IDiskFile> _opened = [];
+
+    /// <summary>Returns whether a file has been opened, so that this disk may have changes to it.</summary>
+    public bool HasOpened(string path) => _changed.GetValueOrDefault(path) is not null;
 
     public IDiskFile Open(string path, FileOpen mode)
     {
@@ -31,7 +35,8 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
 
     public bool FileExists(string path) => _changed.TryGetValue(path, out var changed) ? changed is not null : disk.FileExists(path);
 
-    public bool DirectoryExists(string path) => _createdDirectories.Contains(path) || disk.DirectoryExists(path);
+    public bool DirectoryExists(string path) =>
+        !_deletedDirectories.Contains(path) && (_createdDirectories.Contains(path) || disk.DirectoryExists(path));
 
     public void CreateDirectory(string path) => _createdDirectories.Add(path);
 
@@ -54,7 +59,7 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
 
     public void Delete(string path) => _changed[path] = null;
 
-    public void DeleteDirectory(string path) => throw new IOException($"rmdir {path}: not supported in a dry run");
+    public void DeleteDirectory(string path) => _deletedDirectories.Add(path);
 
     public void SyncDirectory(string path)
     {
@@ -67,32 +72,37 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
 
     public void Dispose() => _opened.ForEach(file => file.Dispose());
 
-    /// <summary>A file that is read from the real disk until it is first modified.</summary>
+    /// <summary>A file that is read from the real disk below its first modified byte.</summary>
     private sealed class DryRunFile(string path, IDiskFile? file) : IDiskFile
     {
-        private byte[]? _bytes = file is null ? [] : null;
-        private long _length = file?.Length ?? 0;
+        private byte[] _tail = [];
+        private long _tailStart = file?.Length ?? 0;
 
         public string Path => path;
 
-        public long Length => _length;
+        public long Length => _tailStart + _tail.Length;
 
         public int Read(Span<byte> buffer, long position)
         {
-            var available = buffer[..(int)Math.Clamp(_length - position, 0, buffer.Length)];
-            if (_bytes is null)
+            var available = buffer[..(int)Math.Clamp(Length - position, 0, buffer.Length)];
+            var fileBytes = (int)Math.Clamp(_tailStart - position, 0, available.Length);
+            if (fileBytes > 0 && file!.Read(available[..fileBytes], position) is var read && read < fileBytes)
             {
-                return file!.Read(available, position);
+                return read;
             }
 
-            _bytes.AsSpan((int)Math.Min(position, _length), available.Length).CopyTo(available);
+            if (fileBytes < available.Length)
+            {
+                _tail.AsSpan((int)(position + fileBytes - _tailStart), available.Length - fileBytes).CopyTo(available[fileBytes..]);
+            }
+
             return available.Length;
         }
 
         public void Write(ReadOnlySpan<byte> bytes, long position)
         {
-            CopyToMemory(Math.Max(_length, position + bytes.Length));
-            bytes.CopyTo(_bytes.AsSpan((int)position));
+            KeepInMemory(Math.Min(_tailStart, position), Math.Max(Length, position + bytes.Length));
+            bytes.CopyTo(_tail.AsSpan((int)(position - _tailStart)));
         }
 
         public void Write(ReadOnlySpan<BytePiece> pieces, long position)
@@ -104,16 +114,7 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
             }
         }
 
-        public void Truncate(long length)
-        {
-            if (_bytes is null && length <= _length)
-            {
-                _length = length;
-                return;
-            }
-
-            CopyToMemory(length);
-        }
+        public void Truncate(long length) => KeepInMemory(Math.Min(_tailStart, length), length);
 
         public void Reserve(long length)
         {
@@ -128,11 +129,15 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
         {
         }
 
-        private void CopyToMemory(long length)
+        private void KeepInMemory(long start, long end)
         {
-            var bytes = new byte[length];
-            Read(bytes.AsSpan(0, (int)Math.Min(length, _length)), 0);
-            (_bytes, _length) = (bytes, length);
+            if (start != _tailStart || end != Length)
+            {
+                var tail = new byte[end - start];
+                Read(tail, start);
+                _tail = tail;
+                _tailStart = start;
+            }
         }
     }
 }

@@ -49,6 +49,7 @@ public sealed class LogDirectory : IDisposable
         _disk = disk;
         _lock = directoryLock;
         Path = path;
+        JournalReserve = new JournalReserve(disk, path);
         Meta = MetaProperties.Read(disk, path)
             ?? throw new LogDirectoryException($"{path} has no {MetaProperties.FileName}: format it first");
         _isIdNew = Meta.DirectoryId is null;
@@ -62,6 +63,7 @@ public sealed class LogDirectory : IDisposable
         Futures = found.Futures;
         PendingDeletions = found.PendingDeletions;
         _strays = found.Strays;
+        IgnoresCase = disk.FileExists(GetPath(MetaProperties.FileName.ToUpperInvariant()));
         var cleanEpoch = CleanShutdownFile.Read(disk, path);
         WasClean = cleanEpoch is not null;
         PreviousBrokerEpoch = cleanEpoch ?? -1;
@@ -77,6 +79,9 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>The ID that identifies this directory in the cluster metadata.</summary>
     public Uuid Id => Meta.DirectoryId!.Value;
+
+    /// <summary>Whether names that differ only in letter case refer to the same file, as by default on Windows and macOS.</summary>
+    public bool IgnoresCase { get; }
 
     /// <summary>Whether the previous shutdown was clean.</summary>
     public bool WasClean { get; }
@@ -205,8 +210,21 @@ public sealed class LogDirectory : IDisposable
     /// Moves the records of the shared journal to their segments and deletes it, or returns null if there is none. Call it before any log
     /// is opened. Records for a missing partition directory cause an <see cref="IOException"/>, unless <paramref name="discardsMissing"/>.
     /// </summary>
-    public JournalReplayResult? ReplayJournal(bool discardsMissing = false) =>
-        HasJournal ? new JournalReplay(_disk, Path, Partitions, discardsMissing).Run() : null;
+    public JournalReplayResult? ReplayJournal(bool discardsMissing = false)
+    {
+        JournalReserve.Release();
+        return HasJournal ? new JournalReplay(_disk, Path, Partitions, discardsMissing).Run() : null;
+    }
+
+    /// <summary>
+    /// Replays the journal of a directory that is not open, on a disk that discards its changes. It needs no valid
+    /// <c>meta.properties</c> or checkpoints, and only warns about missing partition directories.
+    /// </summary>
+    public static JournalReplayResult ReplayJournal(IDisk dryRunDisk, string path) =>
+        new JournalReplay(dryRunDisk, path, DirectoryListing.Read(dryRunDisk, path, null).Partitions, discardsMissing: true).Run();
+
+    /// <summary>The disk space that is set aside for the shared journal's cached bytes.</summary>
+    public JournalReserve JournalReserve { get; }
 
     /// <summary>Creates an empty file of the shared journal durably.</summary>
     public JournalFile CreateJournalFile(long number, ulong salt) => JournalFile.Create(_disk, Path, number, salt);

@@ -34,6 +34,35 @@ public sealed class JournalExchangeTests
         Assert.Equal("", DumpComparison.AfterRestart(picture, BrokerDump.Capture(broker.Port)));
     }
 
+    [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    public void Dump_includes_the_records_of_the_journal_and_changes_nothing()
+    {
+        using var broker = StartWithJournal(out _);
+        broker.Kill();
+        var segment = Directory.GetFiles(broker.DataFolder, "*.log", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+            .ToDictionary(path => path, path => new FileInfo(path).Length);
+        string[] paths = [broker.DataFolder, .. segment.Keys.Select(path => Path.GetDirectoryName(path)!).Distinct(), .. segment.Keys];
+        var fingerprint = FolderFingerprint.Compute(broker.DataFolder);
+        var dump = Command.Run(Checkout.Program, ["log", "dump", "-o", "jsonl", .. paths]).Succeeded().Text;
+        Assert.Contains("barnabas log replay", Command.Run(Checkout.Program, ["log", "verify", paths[^1]]).Text);
+        Assert.Equal(fingerprint, FolderFingerprint.Compute(broker.DataFolder));
+
+        Command.Run(Checkout.Program, ["log", "replay", broker.DataFolder]).Succeeded();
+        Assert.Contains(segment, before => new FileInfo(before.Key).Length > before.Value);
+        Assert.Equal(Command.Run(Checkout.Program, ["log", "dump", "-o", "jsonl", .. paths]).Succeeded().Text, dump);
+    }
+
+    [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    public void Dump_fails_if_it_cannot_read_the_journal()
+    {
+        using var broker = StartWithJournal(out _);
+        broker.Kill();
+        File.WriteAllText(Directory.GetFiles(Path.Join(broker.DataFolder, "barnabas-journal"))[0], new string('x', 100));
+        var dump = Command.Run(Checkout.Program, ["log", "dump", "-o", "jsonl", broker.DataFolder]);
+        Assert.Equal((1, true), (dump.ExitCode, dump.Output.Length > 0));
+        Assert.Contains("are omitted, because it cannot be read", dump.Errors);
+    }
+
     private static void Exchange(Func<string, int, BrokerProcess> startOther)
     {
         using var broker = StartWithJournal(out var picture);

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Seams;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
 
@@ -8,9 +9,8 @@ namespace Barnabas.App.Commands.LogFiles;
 /// <summary>
 /// Iterates over the record batches of a segment or snapshot file, which a running broker may have open. Used by one caller.
 /// </summary>
-internal sealed class BatchFile(string path) : IDisposable
+internal sealed class BatchFile(IDiskFile file) : IDisposable
 {
-    private readonly FileStream _file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
     private readonly ByteWriter _decompressed = new(0);
     private byte[] _batch = new byte[RecordBatchHeader.HeaderBytes];
 
@@ -21,7 +21,7 @@ internal sealed class BatchFile(string path) : IDisposable
     public long NextPosition { get; private set; }
 
     /// <summary>The current file size in bytes.</summary>
-    public long Length => _file.Length;
+    public long Length => file.Length;
 
     /// <summary>The header of the current batch; empty for a message format older than Kafka 0.11.</summary>
     public RecordBatchHeader Header { get; private set; }
@@ -35,9 +35,8 @@ internal sealed class BatchFile(string path) : IDisposable
     /// <summary>Advances to the next batch. Returns false if no complete batch follows.</summary>
     public bool MoveNext()
     {
-        _file.Position = Position = NextPosition;
-        var bytesRead =
-            _file.ReadAtLeast(_batch.AsSpan(0, RecordBatchHeader.HeaderBytes), RecordBatchHeader.HeaderBytes, throwOnEndOfStream: false);
+        Position = NextPosition;
+        var bytesRead = file.Read(_batch.AsSpan(0, RecordBatchHeader.HeaderBytes), Position);
         if (!RecordBatchHeader.TryReadSize(_batch.AsSpan(0, bytesRead), out var sizeBytes, out var magic) || sizeBytes > Length - Position)
         {
             return false;
@@ -48,9 +47,8 @@ internal sealed class BatchFile(string path) : IDisposable
             Array.Resize(ref _batch, (int)sizeBytes);
         }
 
-        _file.Position = Position;
-        _file.ReadExactly(_batch.AsSpan(0, (int)sizeBytes));
         var batch = _batch.AsSpan(0, (int)sizeBytes);
+        CorruptLogException.ThrowIfShort(file, Position + file.Read(batch, Position), Position + sizeBytes);
         (Header, Magic, NextPosition) = (default, magic, Position + sizeBytes);
         if (magic == RecordBatchHeader.MagicV2)
         {
@@ -86,7 +84,7 @@ internal sealed class BatchFile(string path) : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        _file.Dispose();
+        file.Dispose();
         _decompressed.Dispose();
     }
 }

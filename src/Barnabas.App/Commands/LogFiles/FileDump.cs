@@ -7,6 +7,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Base;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client.Browsing;
 using Barnabas.Log;
@@ -34,10 +35,17 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly RecordOutput _output = new();
     private readonly ArrayBufferWriter<byte> _line = new();
+    private OfflineSegments? _segments;
     private (string Scope, TransactionOutcomes Outcomes)? _transactions;
 
     /// <summary>The number of files with unreadable content.</summary>
     public int CorruptFileCount { get; private set; }
+
+    private OfflineSegments Segments => _segments ??= new OfflineSegments(warning =>
+    {
+        CorruptFileCount++;
+        ErrorOutput.Report(warning);
+    });
 
     /// <summary>Prints a file, a partition directory, or all partitions of a data directory.</summary>
     /// <exception cref="IOException">The path has no log files, or reading failed.</exception>
@@ -72,7 +80,11 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _output.Dispose();
+    public void Dispose()
+    {
+        _segments?.Dispose();
+        _output.Dispose();
+    }
 
     private void PrintFile(string path)
     {
@@ -134,7 +146,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             ? partition
             : new TopicPartition(null!, -1);
         topicPartition = isSnapshot ? new TopicPartition(MetadataTopic, 0) : topicPartition;
-        using var file = new BatchFile(path);
+        using var file = new BatchFile(Segments.Open(path));
         var isIntact = true;
         while (file.MoveNext())
         {
@@ -185,7 +197,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             IEnumerable<string> segments = isSegment
                 ? Directory.EnumerateFiles(scope, SegmentPattern).Order(StringComparer.Ordinal)
                 : [path];
-            _transactions = (scope, new TransactionOutcomes(segments, cancellationToken));
+            _transactions = (scope, new TransactionOutcomes(segments.Select(Segments.Open), cancellationToken));
         }
 
         return _transactions!.Value.Outcomes.Find(batch);

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Client.Browsing;
 using Barnabas.Protocol.Records;
 
@@ -20,8 +21,8 @@ internal sealed class TransactionOutcomes
         _markers = markers.GroupBy(marker => marker.ProducerId, marker => (marker.Offset, marker.IsCommit))
             .ToDictionary(producer => producer.Key, producer => producer.ToList());
 
-    /// <summary>Reads the transaction markers in the given segments.</summary>
-    public TransactionOutcomes(IEnumerable<string> segments, CancellationToken cancellationToken)
+    /// <summary>Reads the transaction markers in the given segments, and closes each.</summary>
+    public TransactionOutcomes(IEnumerable<IDiskFile> segments, CancellationToken cancellationToken)
     {
         var lastOffset = -1L;
         foreach (var segment in segments)

@@ -1,5 +1,7 @@
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Records;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client;
 using Barnabas.Client.Browsing;
 
@@ -24,7 +26,7 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
 
         // Each batch gets a separate segment, so that no marker is in the same file as its records. The last transaction is omitted.
         var path = Path.Join(shell.Broker.DataDirectory, $"{topic}-0", "00000000000000000000.log");
-        using var file = new BatchFile(path);
+        using var file = new BatchFile(new FileDisk().Open(path, FileOpen.Read));
         using var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
         var batches = Enumerable.Range(0, 4).Select(_ =>
         {
@@ -39,7 +41,8 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
 
         (string?, string?) FindOutcomes()
         {
-            var outcomes = new TransactionOutcomes([.. batches.Select(batch => shell.Save(batch.Bytes))], default);
+            var outcomes = new TransactionOutcomes(
+                batches.Select(batch => new FileDisk().Open(shell.Save(batch.Bytes), FileOpen.Read)), default);
             return (outcomes.Find(batches[0].Header), outcomes.Find(batches[2].Header));
         }
     }
