@@ -120,6 +120,7 @@ public sealed class LogView
     /// limit by up to one index interval. With <paramref name="minOneBatch"/>, the first batch is returned even if it exceeds the size
     /// limit. May read batch headers. Allocates only to load a sealed segment's index on first use.
     /// </summary>
+    /// <exception cref="IOException">The disk failed, or the segment is corrupt.</exception>
     public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch)
     {
         var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, out var slice);
@@ -320,7 +321,7 @@ public sealed class LogView
     {
         var upper = GetOffset(limit);
         var end = LimitPositionIn(index, upper, limit);
-        var start = Segments[index].FindPosition(fetchOffset, end, mayRead: true);
+        var start = Segments[index].FindReadPosition(fetchOffset, end);
         return new Range(index, start, end, Math.Min(upper, GetNextOffset(index)));
     }
 

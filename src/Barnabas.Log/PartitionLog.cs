@@ -582,6 +582,9 @@ public sealed class PartitionLog
         }
     }
 
+    /// <summary>Rejects all later appends, because an exception has left the state in memory unknown. Reads remain possible.</summary>
+    public void Fail() => IsFailed = true;
+
     /// <summary>Closes the files without flushing, as a crash would. Used for failed directories and deleted partitions.</summary>
     public void Abandon()
     {

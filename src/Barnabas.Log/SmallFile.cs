@@ -14,7 +14,7 @@ public static class SmallFile
         var length = file.Length;
         if (length > MaxBytes)
         {
-            throw new IOException($"{path} has {length} bytes, which is too large for this type of file");
+            throw new CorruptLogException($"{path} has {length} bytes, which is too large for this type of file");
         }
 
         var bytes = new byte[length];

@@ -14,6 +14,9 @@ public enum StatisticsKind : sbyte
 
     /// <summary>The status of the mirrors, and of the mirrored partitions that the broker leads.</summary>
     Mirrors,
+
+    /// <summary>The failures that the broker has confined to a request or a partition.</summary>
+    Failures,
 }
 
 /// <summary>The series of a node's history, in their order in the response. Rates are per second.</summary>

@@ -39,6 +39,10 @@ internal static class BrokerStarter
         {
             await (console?.DisposeAsync() ?? default).ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
+            if (node.ShutdownError is { } error)
+            {
+                throw error;
+            }
         }
     }
 }

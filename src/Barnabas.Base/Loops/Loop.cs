@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Seams;
 
 namespace Barnabas.Base.Loops;
@@ -71,6 +72,12 @@ public sealed class Loop
     /// </summary>
     public Action? TurnEnd { get; set; }
 
+    /// <summary>
+    /// Receives the exceptions of tasks, after which the loop continues. Set it only for a loop that owns nothing but requests. Without it,
+    /// an exception ends the process.
+    /// </summary>
+    public ContainedFailures? Failures { get; init; }
+
     /// <summary>The loop's timers. Only the token holder may use them.</summary>
     public TimerWheel Timers { get; }
 
@@ -122,13 +129,13 @@ public sealed class Loop
 
         if (_queue.IsEmpty)
         {
-            Turn(task);
+            TurnInline(task);
             return;
         }
 
         // Another thread posted after the first check, and its task must run first.
         _queue.Post(task);
-        Turn(null);
+        TurnInline(null);
     }
 
     /// <summary>
@@ -147,7 +154,7 @@ public sealed class Loop
 
         if (TryTakeInline())
         {
-            Turn(null);
+            TurnInline(null);
         }
         else
         {
@@ -181,17 +188,46 @@ public sealed class Loop
 
     private bool TryTakeInline() => Host.RunsInline && Interlocked.CompareExchange(ref _token, Running, Idle) == Idle;
 
+    // A failed turn keeps the token. If the caller took the exception for its own and contained it, this loop would never run again.
+    private void TurnInline(LoopTask? first)
+    {
+        try
+        {
+            Turn(first);
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            throw new FatalException($"the loop {Name} has failed: {e.Message}", e);
+        }
+    }
+
+    private void Run(LoopTask task)
+    {
+        try
+        {
+            task.Run();
+        }
+        catch (Exception e) when (Failures is not null && ContainedFailures.CanContain(e))
+        {
+            Failures.Report(FailureKind.Request, Name, e);
+        }
+    }
+
     private void Turn(LoopTask? first)
     {
         _holderThread = Environment.CurrentManagedThreadId;
         ReadClock();
         Timers.Advance(NowUs);
-        first?.Run();
+        if (first is not null)
+        {
+            Run(first);
+        }
+
         for (var i = 0; i < _maxTasksPerTurn && _queue.Take() is { } task; i++)
         {
             // The task may have been posted long after the turn started. With a stale time, its timers would fire early.
             ReadClock();
-            task.Run();
+            Run(task);
         }
 
         TurnEnd?.Invoke();

@@ -60,8 +60,9 @@ public sealed class DataCheck(string path)
         var stem = Path.GetFileName(file).Split('.')[0];
         foreach (var problem in Run(cancellationToken))
         {
-            // A problem of the directory also applies to its files.
-            if (problem.Path == file || problem.Path == _path || Path.GetFileName(problem.Path).Split('.')[0] == stem)
+            // A problem of the directory also applies to its files, and the shared journal may have records for any of them.
+            if (problem.Path == file || problem.Path == _path || Path.GetFileName(problem.Path) == JournalFormat.DirectoryName
+                || Path.GetFileName(problem.Path).Split('.')[0] == stem)
             {
                 yield return problem;
             }
@@ -199,7 +200,8 @@ public sealed class DataCheck(string path)
         }
         catch (IOException e)
         {
-            found.Add(new DataProblem(folder, e.Message, "takes the log directory offline"));
+            var isContained = e is CorruptLogException or DiskAccessException;
+            found.Add(new DataProblem(folder, e.Message, isContained ? "leaves the partition offline" : "takes the log directory offline"));
         }
 
         return found;

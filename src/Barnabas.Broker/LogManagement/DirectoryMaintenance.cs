@@ -17,15 +17,19 @@ internal sealed class DirectoryMaintenance
     private readonly Func<IReadOnlyList<Replica>> _replicas;
     private readonly Func<IEnumerable<TopicPartition>> _unrecovered;
     private IOException? _error;
+    private bool _hasFailedLogs;
 
     public DirectoryMaintenance(
-        ReplicaDirectory directory, ReplicaTable table, StartupLogLoader loader, Loop loop, MaintenanceIntervals times,
+        ReplicaDirectory directory, LocalReplicas replicas, StartupLogLoader loader, Loop loop, MaintenanceIntervals times,
         FreeSpaceMonitor space)
     {
         Directory = directory;
-        _replicas = () => table.Snapshot(directory.Health);
+        _replicas = () => replicas.Table.Snapshot(directory.Health);
         _unrecovered = () => loader.Recovering.Where(log => log.Directory == directory).Select(log => log.Found.Partition);
-        _checkpoints = new Checkpoints(directory.Files, _replicas, _unrecovered);
+        _checkpoints = new Checkpoints(directory.Files, _replicas, _unrecovered)
+        {
+            GetArriving = () => replicas.Moves.GetArriving(directory),
+        };
         Maintenance = new LogMaintenance(loop, _replicas, times, new MaintenanceDisk(
             directory.Health, _checkpoints.WriteRecoveryPoints, _checkpoints.WriteLogStarts, _checkpoints.WriteHighWatermarks,
             _checkpoints.WriteCleanerOffsets, space));
@@ -45,6 +49,7 @@ internal sealed class DirectoryMaintenance
     public IEnumerable<Action> PlanClose(int manyLogs)
     {
         var replicas = _replicas();
+        _hasFailedLogs = replicas.Any(replica => replica.NeedsRecovery);
 
         // Few logs are synced file by file, on many threads. More logs need batches that are large enough to share a sync.
         var minLogs = replicas.Count < CachingDisk.DefaultMinSharedSync ? 1 : CachingDisk.DefaultMinSharedSync;
@@ -69,8 +74,8 @@ internal sealed class DirectoryMaintenance
         error = _error;
         if (IsHealthy)
         {
-            // The next startup would trust a log that was never recovered.
-            return !_unrecovered().Any();
+            // The next startup would trust a log that was never recovered, or that was not closed.
+            return !_unrecovered().Any() && !_hasFailedLogs;
         }
 
         foreach (var replica in _replicas())

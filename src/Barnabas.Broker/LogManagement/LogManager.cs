@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -25,10 +26,11 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="Reports">Reports the directories of replicas to the controller.</param>
 /// <param name="Log">The operator log.</param>
 /// <param name="Failed">Called on any thread with a fatal failure.</param>
+/// <param name="Failures">Receives the failures of single partitions.</param>
 /// <param name="ManyLogs">See <see cref="LogOverrides.ManyLogs"/>.</param>
 internal sealed record LogManagerDependencies(
     NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
-    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed, int ManyLogs);
+    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed, ContainedFailures Failures, int ManyLogs);
 
 /// <summary>
 /// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
@@ -101,6 +103,10 @@ internal sealed class LogManager : IMetadataSubscriber
     /// <summary>The shared journal of each directory, in the order of <see cref="Directories"/>.</summary>
     public SharedJournal[] Journals { get; }
 
+    /// <summary>The directories in which a journal remains, because they have failed. Any thread may read it.</summary>
+    public IEnumerable<string> DirectoriesWithJournal =>
+        Directories.All.Where((_, index) => Journals[index].HasLeftFile).Select(directory => directory.Files.Path);
+
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta) => Replicas.OnMetadata(delta);
 
@@ -161,7 +167,10 @@ internal sealed class LogManager : IMetadataSubscriber
     private ReplicaDirectory CreateDirectory(LogDirectory files, int ordinal)
     {
         var disk = _dependencies.Threads.NewDiskHost();
-        var health = new DirectoryHealth(files.Path, (operation, error) => OnDirectoryFailed(files, operation, error));
+        var health = new DirectoryHealth(files.Path, (operation, error) => OnDirectoryFailed(files, operation, error))
+        {
+            Failures = _dependencies.Failures,
+        };
         health.SlowDisk.Changed = elapsedUs => OnDiskSpeedChanged(files, elapsedUs);
         health.ResourceExhausted = OnResourceExhausted;
         ILoopHost[] hosts = [.. _dependencies.Threads.Io.Select(host => new SlowDiskLoopHost(health.SlowDisk, host, disk))];
@@ -187,7 +196,7 @@ internal sealed class LogManager : IMetadataSubscriber
         // threads that the metadata log needs. With one task per turn, checkpoints run even if many flushes are queued.
         var loop = new Loop(
             $"maintenance {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
-        return new DirectoryMaintenance(directory, Replicas.Table, _loader, loop, GetMaintenanceIntervals(config.Broker), space);
+        return new DirectoryMaintenance(directory, Replicas, _loader, loop, GetMaintenanceIntervals(config.Broker), space);
     }
 
     private SharedJournal CreateJournal(ReplicaDirectory directory)
@@ -202,7 +211,10 @@ internal sealed class LogManager : IMetadataSubscriber
         return new SharedJournal(
             new JournalDependencies(
                 settings, directory.Files, directory.Health, CreateLoop("journal"), CreateLoop("journal deletions"),
-                _dependencies.Randomness.Split()),
+                _dependencies.Randomness.Split())
+            {
+                CountPartitions = () => Replicas.Table.Snapshot(directory.Health).Count,
+            },
             directory.Shards.All);
 
         Loop CreateLoop(string name) => new($"{name} {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock);

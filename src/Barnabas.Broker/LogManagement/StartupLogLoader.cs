@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Controller;
@@ -163,6 +164,12 @@ internal sealed class StartupLogLoader(
         {
             // Only this partition goes offline: a tool that ran as another user typically leaves just a few unreadable files.
             ReportOffline(found, PartitionDirectory.FormatAccessError(found.Path, e));
+            replicas.AddUnopened(directory, found);
+            return null;
+        }
+        catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
+        {
+            dependencies.Failures.Report(FailureKind.Replica, $"{found.Partition}", e);
             replicas.AddUnopened(directory, found);
             return null;
         }

@@ -1,5 +1,6 @@
 using System.Net;
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Security.Sasl;
@@ -114,6 +115,10 @@ public sealed class Connection : ITransportEvents
     /// timeout.
     /// </summary>
     public void LimitThrottleToSession(int sessionTimeoutMs) => _throttle.LimitToSession(sessionTimeoutMs);
+
+    /// <summary>Logs and counts the exception of a request. Any thread may call it.</summary>
+    internal void ReportFailure(Request request, Exception exception) =>
+        _network.ReportError($"{request.ApiKey} version {request.ApiVersion}", exception);
 
     /// <summary>Closes the connection from any thread.</summary>
     public void CloseSoon(string reason)
@@ -476,11 +481,11 @@ public sealed class Connection : ITransportEvents
         {
             handler.Handle(request);
         }
-        catch (Exception exception) when (exception is not CheckFailedException)
+        catch (Exception exception) when (ContainedFailures.CanContain(exception))
         {
             if (exception is not MalformedException)
             {
-                _network.ReportError($"{handler.Key} version {request.ApiVersion} failed", exception);
+                ReportFailure(request, exception);
             }
 
             Close(exception.Message);

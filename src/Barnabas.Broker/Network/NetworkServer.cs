@@ -8,7 +8,7 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Broker.Network;
 
 /// <summary>The log callbacks of a network. They run on loops and must not block. Immutable.</summary>
-/// <param name="Error">Logs a handler's unexpected exception.</param>
+/// <param name="Error">Reports a handler's unexpected exception, with the request's API and version.</param>
 /// <param name="Debug">Logs a detail, such as why a connection was closed or rejected.</param>
 /// <param name="Warning">Logs a problem that needs the operator's attention.</param>
 public sealed record NetworkLog(Action<string, Exception>? Error = null, Action<string>? Debug = null, Action<string>? Warning = null);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -34,21 +35,20 @@ internal sealed class NodeListeners
     /// <summary>Creates the networks without binding a listener.</summary>
     public NodeListeners(
         BrokerConfig config, ITransport transport, INodeThreads threads, IClock clock, bool opensController, OperatorLog log,
-        TlsManager? tls = null,
-        SaslManager? sasl = null)
+        ContainedFailures failures, TlsManager? tls = null, SaslManager? sasl = null)
     {
         (_config, _log, _tls, _sasl) = (config, log, tls, sasl);
-        Loops = threads.Io.Select((host, index) => new Loop($"network-{index}", host, clock)).ToArray();
+        Loops = threads.Io.Select((host, index) => new Loop($"network-{index}", host, clock) { Failures = failures }).ToArray();
         var networkLog = new NetworkLog(
-            (message, exception) => log.Error("network", message, exception),
+            (subject, exception) => failures.Report(FailureKind.Request, subject, exception),
             message => log.Debug("network", message),
             warning => log.Warn("network", warning));
         Quotas = new ClientQuotas(QuotaWindow.FromConfig(config), QuotaWindow.FromConfig(config, "controller."));
         _clients = new NetworkServer(transport, Loops, config.Network.Limits, networkLog) { Quotas = Quotas };
         if (opensController && config.Listeners.Any(l => l.IsController))
         {
-            _controller =
-                new NetworkServer(transport, [new Loop("network-control", threads.Control, clock)], config.Network.Limits, networkLog);
+            var loop = new Loop("network-control", threads.Control, clock) { Failures = failures };
+            _controller = new NetworkServer(transport, [loop], config.Network.Limits, networkLog);
         }
 
         Totals = _controller is null ? new NetworkTotals(_clients) : new NetworkTotals(_clients, _controller);

@@ -148,7 +148,7 @@ internal sealed class Reply
                     return filled;
                 }
 
-                if (Read(slice, buffer.Slice(filled, remaining), slice.Position + sent) < remaining)
+                if (!TryRead(slice, buffer.Slice(filled, remaining), slice.Position + sent))
                 {
                     return -1;
                 }
@@ -216,16 +216,17 @@ internal sealed class Reply
         _bytes.Release(MaxRetainedBytes);
     }
 
-    private static int Read(in ReplySlice slice, Span<byte> buffer, long position)
+    private static bool TryRead(in ReplySlice slice, Span<byte> buffer, long position)
     {
         try
         {
-            return slice.File.Read(buffer, position);
+            CorruptLogException.ThrowIfShort(slice.File, position + slice.File.Read(buffer, position), position + buffer.Length);
+            return true;
         }
         catch (IOException exception)
         {
             slice.ReadFailed?.Invoke(exception);
-            return -1;
+            return false;
         }
     }
 

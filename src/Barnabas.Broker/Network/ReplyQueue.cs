@@ -146,9 +146,15 @@ internal sealed class ReplyQueue(NetworkLoop network)
             return SendOutcome.FileFailed;
         }
 
+        if (sent == TransportResult.FileEnded)
+        {
+            _first.ReplyParts.OnSliceFailed(CorruptLogException.FromShortRead(file, $"before byte {position + length}"));
+            return SendOutcome.FileFailed;
+        }
+
         if (sent < 0)
         {
-            return sent == TransportResult.FileEnded ? SendOutcome.FileFailed : SendOutcome.Broken;
+            return SendOutcome.Broken;
         }
 
         _first.ReplyParts.AdvanceSlice(sent);

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Quotas;
@@ -218,9 +219,9 @@ public sealed class Request : LoopTask
     /// </summary>
     public void Complete(IMessage message)
     {
-        Permissions?.Amend?.Invoke(message);
         try
         {
+            Permissions?.Amend?.Invoke(message);
             message.Write(Reply, ApiVersion);
         }
         catch (UnsupportedVersionException exception)
@@ -229,8 +230,38 @@ public sealed class Request : LoopTask
             CompleteAndClose(exception.Message);
             return;
         }
+        catch (Exception exception) when (ContainedFailures.CanContain(exception))
+        {
+            Fail(exception);
+            return;
+        }
 
         Complete();
+    }
+
+    /// <summary>Creates the response on another loop, and completes the request with it. If that throws, the request fails.</summary>
+    public void CompleteOn(Loop loop, Func<IMessage> createResponse) => loop.Post(new ActionTask(() =>
+    {
+        IMessage response;
+        try
+        {
+            response = createResponse();
+        }
+        catch (Exception exception) when (ContainedFailures.CanContain(exception))
+        {
+            Fail(exception);
+            return;
+        }
+
+        Complete(response);
+    }));
+
+    /// <summary>Logs and counts an exception, closes the connection, and completes the request. Any thread may call it.</summary>
+    public void Fail(Exception exception)
+    {
+        _connection.ReportFailure(this, exception);
+        RestartReply();
+        CompleteAndClose(exception.Message);
     }
 
     /// <summary>Completes a request that has no response, such as a produce with acks=0. Any thread may call it.</summary>

@@ -93,6 +93,9 @@ public sealed class BrokerNode : IAsyncDisposable
     /// <summary>Completes with the cause when the node has a fatal failure.</summary>
     public Task<Exception> Failed => _failed.Task;
 
+    /// <inheritdoc cref="NodeCore.ShutdownError"/>
+    internal IOException? ShutdownError => _core?.ShutdownError;
+
     /// <summary>Starts a node, and completes when it accepts clients.</summary>
     /// <exception cref="StartupException">The configuration or the stored data prevents the startup.</exception>
     /// <exception cref="IOException">A disk failed, or a listener cannot be bound.</exception>
@@ -233,6 +236,7 @@ public sealed class BrokerNode : IAsyncDisposable
         _options.Config.NodeId, ClusterId, _options.Clock, core.Network.Totals, _group, core.Metadata.Driver, http.Changes)
     {
         Audit = core.Audit,
+        Failures = core.ContainedFailures,
         Files = _disk,
         Quotas = core.Network.Quotas,
         Authorities = core.Authorities,

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -35,6 +36,7 @@ internal sealed class BrokerStage
     private readonly BrokerSchedules _schedules;
     private readonly BrokerMirrors _mirrors;
     private readonly ColdReads _coldReads;
+    private readonly ContainedFailures _failures;
 
     /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
     private readonly BrokerConnections _metricsConnections;
@@ -48,10 +50,11 @@ internal sealed class BrokerStage
         var (config, lifecycle) = (metadata.Config, metadata.Lifecycle);
         var (threads, clock, random) = (dependencies.Threads, dependencies.Clock, dependencies.Randomness);
         _metadata = metadata;
+        _failures = network.Failures;
         _reports = metadata.CreateDirectoryReports();
         Logs = new LogManager(new LogManagerDependencies(
             metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set,
-            dependencies.LogOverrides.ManyLogs));
+            _failures, dependencies.LogOverrides.ManyLogs));
 
         var listener = new ReplicationConfig(config).Listener;
         HostAndPort? FindAddress(int brokerId) =>
@@ -85,7 +88,7 @@ internal sealed class BrokerStage
         Shares = new BrokerShares(_dependencies, Coordinators.ShareState, _coldReads, new BrokerConnections(peers, FindAddress));
         Statistics = new BrokerStatistics(new StatisticsSources(
             network.Listeners.Clients, Logs.Replicas.Table, Coordinators.Groups, _dependencies.Traffic,
-            new RemoteLeaders(_metricsConnections), threads.Background, clock, dependencies.Log));
+            new RemoteLeaders(_metricsConnections), threads.Background, clock, dependencies.Log, _failures));
         _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
         Logs.Replicas.Changed += _replication.OnReplica;
         var releaseRandom = random.Split();
@@ -205,6 +208,10 @@ internal sealed class BrokerStage
         _replication.Stop(() => Logs.Close(closed));
     }
 
+    // These loops only serve requests, so they continue after an exception.
     private Loop[] CreateBackgroundLoops(string name, int count) =>
-        [.. Enumerable.Range(0, count).Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock))];
+    [
+        .. Enumerable.Range(0, count)
+            .Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock) { Failures = _failures }),
+    ];
 }

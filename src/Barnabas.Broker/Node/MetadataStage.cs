@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
@@ -44,6 +45,7 @@ internal sealed class MetadataStage
             config, Live, dependencies.Randomness.Split(), ClusterId, dependencies.Randomness.NextUuid()) with
         {
             ValidateCapacity = CheckCapacity, GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
+            IgnoresNameCase = directories.Logs.Any(directory => directory.IgnoresCase),
         };
         Driver = CreateDriver(settings, joinsVoters);
         var authorizer = !config.Authorization.IsEnabled ? null
@@ -57,6 +59,10 @@ internal sealed class MetadataStage
         Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle, dependencies.Log);
         SubscribeToMetadata(authorizer);
         MetadataLogOpener.Load(Driver);
+
+        // A decision only reads immutable images, so the controller continues after one has thrown.
+        Driver.Node.Controller.Failed =
+            exception => network.Failures.Report(FailureKind.Coordinator, $"{TopicNames.ClusterMetadata}-0", exception);
         DirectoryChecks = new StartupDirectoryChecks(dependencies, config, directories, Driver, failure, CreateDirectoryReports);
         Admin = new AdminContext(config.NodeId, ClusterId, Driver, Controller, () => Live.Broker, WhenApplied)
         {

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -22,8 +23,13 @@ internal sealed class NetworkStage
         ControllerTransport = Tls?.ToControllers(dependencies.Transport) ?? dependencies.Transport;
         Audit = new AuditLog(AuditSettings.FromConfig(config), dependencies.Disk, log, new Loop("audit", threads.Background, clock));
         Sasl = SaslManager.Open(config, threads.Background, clock, log, Audit.OnAuthenticationFailed);
-        Listeners = new NodeListeners(config, dependencies.Transport, threads, clock, dependencies.OpensController, log, Tls, Sasl);
+        Failures = new ContainedFailures(clock, (failure, exception) => log.Error("failure", Describe(failure), exception));
+        Listeners = new NodeListeners(
+            config, dependencies.Transport, threads, clock, dependencies.OpensController, log, Failures, Tls, Sasl);
     }
+
+    /// <summary>The failures that the node has confined to a request or a partition.</summary>
+    public ContainedFailures Failures { get; }
 
     public NodeListeners Listeners { get; }
 
@@ -61,4 +67,13 @@ internal sealed class NetworkStage
         Tls?.Stop();
         Sasl?.Stop();
     }
+
+    private static string Describe(ContainedFailure failure) => failure.Kind switch
+    {
+        FailureKind.Request => $"a request failed in {failure.Subject}",
+        FailureKind.Read => $"a read of {failure.Subject} failed, and the partition stays online",
+        FailureKind.Replica => $"{failure.Subject} is offline on this broker until it restarts",
+        FailureKind.Coordinator => $"an operation of the coordinator on {failure.Subject} failed",
+        _ => $"cannot create {failure.Subject} yet, and will retry",
+    } + (failure.Count > 1 ? $" ({failure.Count} times since startup)" : "");
 }

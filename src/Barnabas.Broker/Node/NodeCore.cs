@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
@@ -45,6 +46,9 @@ internal sealed class NodeCore
 
     public AuditLog Audit => _network.Audit;
 
+    /// <inheritdoc cref="NetworkStage.Failures"/>
+    public ContainedFailures ContainedFailures => _network.Failures;
+
     /// <summary>When each trusted CA was last used by a peer; null if the node does not use TLS.</summary>
     public CaUsageTracker? Authorities => _network.Tls?.CaUsage;
 
@@ -59,6 +63,16 @@ internal sealed class NodeCore
 
     /// <summary>The directories whose logs the shutdown has closed cleanly; empty until then.</summary>
     public IReadOnlyList<LogDirectory> CleanDirectories { get; private set; } = [];
+
+    /// <summary>
+    /// After the shutdown, an error if it has left records that only a shared journal has; otherwise null. Copying the segments, or
+    /// starting another program on them, would miss those records.
+    /// </summary>
+    public IOException? ShutdownError => Broker?.Logs.DirectoriesWithJournal.FirstOrDefault() is { } path
+        ? new IOException(
+            $"the shutdown could not empty the shared journal of {path}. Its records are kept; free some space or repair the disk, and "
+            + $"then start the broker or run 'barnabas log replay {path}'")
+        : null;
 
     /// <summary>The fatal failure of the node, or null. Any thread may read it.</summary>
     public Exception? Failure => _failure.Cause;

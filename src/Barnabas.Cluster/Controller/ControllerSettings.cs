@@ -62,6 +62,9 @@ public sealed record ControllerSettings
     /// <summary>leader.imbalance.check.interval.seconds, as milliseconds.</summary>
     public long LeaderImbalanceCheckIntervalMs { get; init; } = 300_000;
 
+    /// <summary>Whether this node's disk cannot store two topics whose names differ only in letter case.</summary>
+    public bool IgnoresNameCase { get; init; }
+
     /// <summary>delete.topic.enable.</summary>
     public bool CanDeleteTopics { get; init; } = true;
 

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Cluster.StateMachines;
@@ -55,6 +56,10 @@ public sealed class MetadataJournal(RaftNode node, MetadataReplica replica) : IJ
         catch (IOException e)
         {
             return e;
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            throw new FatalException($"the metadata image no longer matches the log: {e.Message}", e);
         }
     }
 }

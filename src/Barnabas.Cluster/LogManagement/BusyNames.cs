@@ -4,27 +4,44 @@ namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
 /// The partitions that have no replica, but whose directory is being created, recovered or renamed. A topic that is recreated with the same
-/// name must wait for them. Owned by the loop of <see cref="Partitions.LocalReplicas"/>.
+/// name must wait for them. So must one whose name differs only in letter case, because some disks give both the same directory. Owned by
+/// the loop of <see cref="Partitions.LocalReplicas"/>.
 /// </summary>
 internal sealed class BusyNames
 {
-    private readonly Dictionary<TopicPartition, Action?> _waiting = [];
+    private readonly Dictionary<TopicPartition, (int Count, Action? Waiting)> _names = [];
 
-    public void Add(TopicPartition name) => _waiting.Add(name, null);
+    public void Add(TopicPartition name)
+    {
+        var (count, waiting) = _names.GetValueOrDefault(IgnoreCase(name));
+        _names[IgnoreCase(name)] = (count + 1, waiting);
+    }
 
-    public bool Contains(TopicPartition name) => _waiting.ContainsKey(name);
+    public bool Contains(TopicPartition name) => _names.ContainsKey(IgnoreCase(name));
 
     /// <summary>Runs the action when a busy name is released.</summary>
-    public void Wait(TopicPartition name, Action released) => _waiting[name] += released;
+    public void Wait(TopicPartition name, Action released)
+    {
+        var (count, waiting) = _names[IgnoreCase(name)];
+        _names[IgnoreCase(name)] = (count, waiting + released);
+    }
 
     public void Release(TopicPartition name)
     {
-        _waiting.Remove(name, out var waiting);
-        if (_waiting.Count == 0)
+        _names.Remove(IgnoreCase(name), out var busy);
+        if (busy.Count > 1)
         {
-            _waiting.TrimExcess();
+            _names[IgnoreCase(name)] = (busy.Count - 1, busy.Waiting);
+            return;
         }
 
-        waiting?.Invoke();
+        if (_names.Count == 0)
+        {
+            _names.TrimExcess();
+        }
+
+        busy.Waiting?.Invoke();
     }
+
+    private static TopicPartition IgnoreCase(TopicPartition name) => name with { Topic = name.Topic.ToLowerInvariant() };
 }

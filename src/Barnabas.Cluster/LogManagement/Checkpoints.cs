@@ -20,6 +20,9 @@ public sealed class Checkpoints(
     // The cleaner requests a checkpoint at every startup. Avoid two fsyncs when there is nothing to write.
     private List<PartitionOffset>? _cleanerOffsets = directory.CleanerOffsets.HadEntries ? null : [];
 
+    /// <summary>Returns the replicas that are moving to this directory from another one, until they are in it.</summary>
+    public Func<IEnumerable<Replica>> GetArriving { get; init; } = static () => [];
+
     public void WriteRecoveryPoints() => Write(ref _recoveryPoints, directory.RecoveryPoints, replica => replica.Log.RecoveryPoint);
 
     /// <summary>
@@ -56,11 +59,19 @@ public sealed class Checkpoints(
         written = entries;
     }
 
+    // A moved log must find its log start offset here from the moment of its rename. It arrives after it has got its replica, so this order
+    // cannot miss it.
+    private IEnumerable<Replica> GetReplicasWithArriving()
+    {
+        var arriving = GetArriving().Where(replica => replica.State.Config.NeedsDurableLogStart).ToList();
+        return arriving.Count == 0 ? getReplicas() : getReplicas().Concat(arriving).DistinctBy(replica => replica.Partition);
+    }
+
     private IEnumerable<PartitionOffset> GetEntries(DirectoryCheckpoint file, Func<Replica, long?> getOffset)
     {
         // A partition stops being unopened after it gets its replica, so this order cannot miss it.
         var unopened = getUnopened?.Invoke().ToHashSet() ?? [];
-        foreach (var replica in getReplicas())
+        foreach (var replica in file == directory.LogStarts ? GetReplicasWithArriving() : getReplicas())
         {
             unopened.Remove(replica.Partition);
             if (getOffset(replica) is { } offset)

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
@@ -112,7 +113,7 @@ internal sealed class CleanerThread
                     Complete(job);
                     return;
                 case CompactionStep.Failed:
-                    End(CleaningResult.Impossible, job.Error!);
+                    OnUnreadable(new CorruptLogException(job.Error!));
                     return;
                 default:
                     break;
@@ -125,9 +126,14 @@ internal sealed class CleanerThread
             Abort();
             return;
         }
-        catch (IOException e)
+        catch (IOException e) when (DirectoryHealth.IsDiskFailureOnRead(e))
         {
             OnIoError(replica, e);
+            return;
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            OnUnreadable(e);
             return;
         }
 
@@ -171,7 +177,7 @@ internal sealed class CleanerThread
             }
             catch (IOException e)
             {
-                replica.Shard.OnDiskFailure(replica, e);
+                replica.Shard.OnFailure(replica, e);
             }
 
             if (swap is null)
@@ -197,6 +203,19 @@ internal sealed class CleanerThread
 
     private void Abort() => End(CleaningResult.Aborted);
 
+    // The job has changed only its own files. If the log was truncated or deleted under it, a later run can succeed.
+    private void OnUnreadable(Exception error)
+    {
+        if (_job!.IsOutdated || IsOffline(_replica!))
+        {
+            Abort();
+            return;
+        }
+
+        _replica!.ReadFailed(error);
+        End(CleaningResult.Impossible, error.Message);
+    }
+
     private void OnIoError(Replica replica, IOException error)
     {
         EndJob(); // no file may be touched once the directory is offline
@@ -205,7 +224,7 @@ internal sealed class CleanerThread
             // The error is expected if the partition was deleted along with its files.
             if (replica.Failure is null)
             {
-                replica.Shard.OnDiskFailure(replica, error);
+                replica.Shard.OnFailure(replica, error);
             }
 
             Post(Abort);

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
@@ -19,6 +20,15 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// <summary>The error that took the directory offline, or null. The directory stays offline until the broker restarts.</summary>
     public IOException? Failure => Volatile.Read(ref _failure);
 
+    /// <summary>Receives the failures that affect only a request or a partition.</summary>
+    public ContainedFailures Failures { get; init; } = new();
+
+    /// <summary>
+    /// Called on the shard when a replica has gone offline although the directory is healthy. Set once, before the first replica is
+    /// created.
+    /// </summary>
+    internal Action<Replica>? ReplicaFailed { get; set; }
+
     /// <summary>The space available for appends.</summary>
     public DirectoryFreeSpace FreeSpace { get; } = new();
 
@@ -30,6 +40,15 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// before the next append. Set once, before the first replica is created.
     /// </summary>
     internal Action<Replica>? OutOfSpace { get; set; }
+
+    /// <summary>Returns whether the operating system has reported that the disk failed.</summary>
+    public static bool IsDiskFailure(Exception error) => error is IOException and not CorruptLogException;
+
+    /// <summary>
+    /// Like <see cref="IsDiskFailure"/>, for a read. A missing or inaccessible file affects only its readers, and nothing has been lost.
+    /// </summary>
+    public static bool IsDiskFailureOnRead(Exception error) =>
+        IsDiskFailure(error) && error is not (FileNotFoundException or DiskAccessException);
 
     /// <summary>Writes a log's staged batches, and records their size and latency. Runs on the log's shard.</summary>
     /// <exception cref="IOException">The disk failed or is full.</exception>

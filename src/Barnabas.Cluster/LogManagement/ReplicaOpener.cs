@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
@@ -218,6 +219,15 @@ internal sealed class ReplicaOpener
         var directory = planned[0].Directory;
         var names = planned.Length == 1 ? $"{planned[0].Log.Partition}" : $"{planned[0].Log.Partition} and {planned.Length - 1} more";
         directory.PartitionCount -= planned.Length;
+        if (error is PartitionNameException taken)
+        {
+            // The directory may belong to a topic that is being deleted, so the creation is retried. The others need not wait for that.
+            directory.Health.Failures.Report(FailureKind.Creation, $"{taken.Partition}", error);
+            Retry([.. planned.Where(failed => failed.Log.Partition != taken.Partition)], delayUs: 0);
+            Retry([.. planned.Where(failed => failed.Log.Partition == taken.Partition)], RetryUs);
+            return;
+        }
+
         if (error is not ResourceExhaustedException exhausted)
         {
             directory.Health.Fail($"opening {names}", error);
@@ -230,11 +240,16 @@ internal sealed class ReplicaOpener
             _dependencies.Report($"cannot create {names} yet, and will retry: {error.Message}");
         }
 
+        Retry(planned, RetryUs);
+    }
+
+    private void Retry(PlannedLog[] planned, long delayUs)
+    {
         List<MissingPartitions> missing =
         [
             .. planned.Select(failed => failed.Log).GroupBy(log => log.TopicId).Select(logs =>
                 new MissingPartitions(logs.First().Partition.Topic, logs.Key, [.. logs.Select(log => log.Partition.Partition)])),
         ];
-        _dependencies.Loop.Timers.Set(new ActionTimer(() => Creations.Add(Image.EndOffset, missing)), _dependencies.Loop.NowUs + RetryUs);
+        _dependencies.Loop.Timers.Set(new ActionTimer(() => Creations.Add(Image.EndOffset, missing)), _dependencies.Loop.NowUs + delayUs);
     }
 }

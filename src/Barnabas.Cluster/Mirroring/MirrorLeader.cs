@@ -267,7 +267,7 @@ public sealed class MirrorLeader
         }
         catch (IOException e)
         {
-            _replica.Shard.OnDiskFailure(_replica, e);
+            _replica.Shard.OnFailure(_replica, e);
             return;
         }
 

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 
 namespace Barnabas.Cluster.Partitions;
@@ -70,12 +71,20 @@ public sealed class AppendTask : LoopTask
             }
         }
 
+        // The task is registered first, so that a replica's failure also reaches the parts that this task has already staged.
+        _shard!.CompleteAtTurnEnd(this);
         for (var part = _first; part is not null; part = part.NextInTask)
         {
-            part.Replica!.Append(part);
+            try
+            {
+                part.Replica!.Append(part);
+            }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                _shard.OnFailure(part.Replica!, e);
+                part.Reject(ErrorCode.KafkaStorageError);
+            }
         }
-
-        _shard!.CompleteAtTurnEnd(this);
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
@@ -45,6 +46,7 @@ public sealed class LocalReplicas
         foreach (var directory in dependencies.Directories.All)
         {
             directory.Health.OutOfSpace = replica => Post(() => Rewind(replica, directory));
+            directory.Health.ReplicaFailed = replica => Post(() => ReportOffline(replica));
         }
     }
 
@@ -270,6 +272,16 @@ public sealed class LocalReplicas
         }
     }
 
+    // The controller then removes the replica from the ISR and elects another leader. The next startup reports its directory again.
+    private void ReportOffline(Replica replica)
+    {
+        if (Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
+        {
+            Assignments.AddOffline(replica.TopicId, replica.Partition.Partition, assigned: default, DirectoryIds.Lost);
+            Assignments.Flush();
+        }
+    }
+
     // The disk filled up during an append. Rewind the log to its previous state and bring the replica back online.
     private void Rewind(Replica replica, ReplicaDirectory directory)
     {
@@ -286,6 +298,12 @@ public sealed class LocalReplicas
             directory.Health.OnResourceExhausted(e);
             _dependencies.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _dependencies.Loop.NowUs + RetryUs);
         }
+        catch (CorruptLogException e)
+        {
+            replica.Log.Fail();
+            directory.Health.Failures.Report(FailureKind.Replica, $"{replica.Partition}", e);
+            ReportOffline(replica);
+        }
         catch (IOException e)
         {
             directory.Health.Fail($"truncating {replica.Partition}", e);
@@ -298,7 +316,7 @@ public sealed class LocalReplicas
         round.Begin();
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
-            replica.UpdateState(state);
+            replica.TryRun(() => replica.UpdateState(state));
             round.Done();
         }));
         Changed?.Invoke(replica, true);

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
@@ -97,30 +98,57 @@ public sealed class PartitionShard
         }
     }));
 
-    /// <summary>Fails the replica's appends and takes its directory offline after an I/O error.</summary>
-    internal void OnDiskFailure(Replica replica, IOException error)
+    /// <summary>
+    /// Takes a replica offline after an exception has interrupted a change to it. Its directory goes offline too only if the operating
+    /// system has reported an I/O error.
+    /// </summary>
+    internal void OnFailure(Replica replica, Exception error)
     {
         // A replica that is already offline may have been closed while a reader was using it.
-        if (replica.Failure is null)
+        if (replica.Failure is not null)
         {
-            TakeOffline(replica, error);
-            Health.Fail($"{replica.Partition}", error);
+            return;
+        }
+
+        if (DirectoryHealth.IsDiskFailure(error))
+        {
+            TakeOffline(replica, new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));
+            Health.Fail($"{replica.Partition}", (IOException)error);
+            return;
+        }
+
+        replica.Log.Fail();
+        TakeOffline(replica, new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));
+        Health.Failures.Report(FailureKind.Replica, $"{replica.Partition}", error);
+        Health.ReplicaFailed?.Invoke(replica);
+    }
+
+    /// <summary>Handles a failed read. Unless the operating system has reported an I/O error, it has affected only its reader.</summary>
+    internal void OnReadFailure(Replica replica, Exception error)
+    {
+        if (DirectoryHealth.IsDiskFailureOnRead(error))
+        {
+            OnFailure(replica, error);
+        }
+        else
+        {
+            Health.Failures.Report(FailureKind.Read, $"{replica.Partition}", error);
         }
     }
 
     /// <summary>
     /// Handles a failed write of staged batches. If the disk is only full, just this replica goes offline until its log is rewound.
     /// </summary>
-    internal void OnWriteFailure(Replica replica, IOException error)
+    internal void OnWriteFailure(Replica replica, Exception error)
     {
         if (error is not ResourceExhaustedException exhausted || Health.OutOfSpace is not { } rewind)
         {
-            OnDiskFailure(replica, error);
+            OnFailure(replica, error);
             return;
         }
 
         Health.OnResourceExhausted(exhausted);
-        TakeOffline(replica, error);
+        TakeOffline(replica, new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));
         rewind(replica);
     }
 
@@ -133,10 +161,10 @@ public sealed class PartitionShard
         }
     }
 
-    private void TakeOffline(Replica replica, IOException error)
+    private void TakeOffline(Replica replica, ReplicaFailure failure)
     {
-        FailAppends(replica, ErrorCode.KafkaStorageError);
-        replica.Fail(new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));
+        FailAppends(replica, failure.Error);
+        replica.Fail(failure);
     }
 
     private void EndTurn()
@@ -150,7 +178,14 @@ public sealed class PartitionShard
         for (var i = 0; i < _touched.Count; i++)
         {
             _touched[i].IsInTurn = false;
-            _touched[i].EndTurn();
+            try
+            {
+                _touched[i].EndTurn();
+            }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                OnFailure(_touched[i], e);
+            }
         }
 
         _touched.Clear();

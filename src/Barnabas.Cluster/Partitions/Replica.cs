@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Mirroring;
@@ -45,7 +46,7 @@ public sealed class Replica
         Followers = new FollowerProgress(this);
         Following = new FollowerAppender(this);
         Flushes = new ReplicaFlushes(this);
-        OnReadFailed = ReadFailed;
+        OnReadFailed = CreateReadListener(log.View.Generation);
         _deletions = new ParkedDeletions(this);
         _log = log;
         _nodeId = nodeId;
@@ -74,6 +75,9 @@ public sealed class Replica
 
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
+
+    /// <summary>Whether a change to the log was interrupted, so that it cannot be closed. Read it after <see cref="Fail"/>.</summary>
+    public bool NeedsRecovery => _log.IsFailed;
 
     /// <summary>The log. Use it only on the shard, or to create immutable inputs for background jobs.</summary>
     internal PartitionLog Log => _log;
@@ -369,39 +373,48 @@ public sealed class Replica
         return _log.DescribeProducers();
     }
 
-    /// <summary>A cached delegate for <see cref="ReadFailed(IOException)"/>, for readers that defer their reads. Thread-safe.</summary>
-    public Action<IOException> OnReadFailed { get; }
+    /// <summary>
+    /// Reports the failed reads of slices that are sent later. It is a cached delegate, which each truncation replaces. Thread-safe.
+    /// </summary>
+    public Action<IOException> OnReadFailed { get; private set; }
 
     /// <summary>
-    /// Reports a failed read of the log. The shard takes the replica offline unless the error is a temporary lack of resources.
-    /// Thread-safe.
+    /// Reports a failed read. An I/O error of the operating system takes the directory offline. Anything else is counted and logged, and
+    /// the replica stays online. Thread-safe.
     /// </summary>
-    public void ReadFailed(IOException error)
-    {
-        if (error is ResourceExhaustedException exhaustion)
-        {
-            Shard.Health.OnResourceExhausted(exhaustion);
-            return;
-        }
-
-        Shard.Loop.Post(new ActionTask(() => Shard.OnDiskFailure(this, error)));
-    }
-
-    /// <summary>
-    /// Like <see cref="ReadFailed(IOException)"/>, for a reader that retries. Ignores the error if the view is outdated, because a
-    /// truncation shortens the file under its readers. Thread-safe.
-    /// </summary>
-    public void ReadFailed(IOException error, LogView view) => Shard.Loop.Post(new ActionTask(() =>
+    /// <param name="error">The exception.</param>
+    /// <param name="view">
+    /// The view that was read, if the reader retries. The error is ignored if that view is outdated, because a truncation shortens the file
+    /// under its readers.
+    /// </param>
+    public void ReadFailed(Exception error, LogView? view = null) => Shard.Loop.Post(new ActionTask(() =>
     {
         if (error is ResourceExhaustedException exhaustion)
         {
             Shard.Health.OnResourceExhausted(exhaustion);
         }
-        else if (View.ContainsAllSegments(view))
+        else if (_failure is null && (view is null || View.ContainsAllSegments(view)))
         {
-            Shard.OnDiskFailure(this, error);
+            Shard.OnReadFailure(this, error);
         }
     }));
+
+    /// <summary>
+    /// Runs an action that uses the log, and returns false if it throws. The replica is then offline. Call on the shard.
+    /// </summary>
+    public bool TryRun(Action action)
+    {
+        try
+        {
+            action();
+            return true;
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            Shard.OnWriteFailure(this, e);
+            return false;
+        }
+    }
 
     /// <summary>
     /// Ends a turn that touched this replica: writes, advances the high watermark, publishes, acknowledges, and wakes fetches.
@@ -556,6 +569,7 @@ public sealed class Replica
     internal void OnLogTruncated()
     {
         Shard.Loop.CheckOwned();
+        OnReadFailed = CreateReadListener(_log.View.Generation);
         _highWatermark = Math.Clamp(_highWatermark, _log.View.LogStartOffset, _log.LogEndOffset);
         if (_log.RecoveryPoint >= _log.LogEndOffset)
         {
@@ -660,6 +674,14 @@ public sealed class Replica
         part.IsHeld = true;
         return false;
     }
+
+    private Action<IOException> CreateReadListener(LogGeneration generation) => error =>
+    {
+        if (error is not CorruptLogException || !generation.HasEnded)
+        {
+            ReadFailed(error);
+        }
+    };
 
     // Unlike a coordinator, a scheduler is attached together with the configuration, because it must validate the very first batch.
     private void AttachSchedulerIfNeeded() => StateMachine ??= _state.Config.Schedule is null ? null : Shard.CreateScheduler?.Invoke(this);

@@ -132,7 +132,7 @@ internal sealed class FollowerAppender(Replica replica)
         }
         catch (IOException e)
         {
-            replica.Shard.OnDiskFailure(replica, e);
+            replica.Shard.OnFailure(replica, e);
             return ErrorCode.KafkaStorageError;
         }
 

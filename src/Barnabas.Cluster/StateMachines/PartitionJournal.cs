@@ -95,6 +95,11 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
             _batch.Abandon();
             return false;
         }
+        catch
+        {
+            _batch.Abandon();
+            throw;
+        }
 
         _batch.End();
         return true;

@@ -46,11 +46,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         try
         {
             var bytes = buffer.AsSpan(0, slice.Bytes.Length);
-            if (slice.Bytes.Data.Read(bytes, slice.Bytes.Position) != bytes.Length)
-            {
-                throw new MalformedException($"{replica.Partition} ends unexpectedly at offset {offset}");
-            }
-
+            slice.Bytes.ReadExactly(bytes);
             return Decode(bytes, offset);
         }
         finally
@@ -66,7 +62,8 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         var next = offset;
         while (!bytes.IsEmpty)
         {
-            if (!RecordBatchHeader.TryRead(bytes, out var header) || header.SizeBytes > bytes.Length)
+            if (!RecordBatchHeader.TryRead(bytes, out var header) || header.SizeBytes > bytes.Length || header.NextOffset <= next
+                || BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]) != header.Crc)
             {
                 throw new MalformedException($"{replica.Partition} has an invalid batch at offset {next}");
             }
@@ -103,6 +100,11 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         while (reader.TryRead(out var record))
         {
             var offset = header.BaseOffset + record.OffsetDelta;
+            if (offset > header.LastOffset || (records.Count > 0 && offset <= records[^1].Item2))
+            {
+                throw new MalformedException($"{replica.Partition} has a record out of order at offset {offset}");
+            }
+
             if (offset >= from && Decode(record, header) is { } decoded)
             {
                 records.Add((decoded, offset));

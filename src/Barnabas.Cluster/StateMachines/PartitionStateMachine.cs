@@ -1,6 +1,8 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Cluster.StateMachines;
@@ -40,8 +42,11 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         _codec = codec;
         _journal = new PartitionJournal<TRecord>(replica, codec);
         _replay = new PartitionReplay<TRecord>(replica, codec, ChunkBytes);
-        Host = new StateMachineHost<TStateMachine, TRecord>(
-            stateMachine, _journal, errors) { Torn = () => Unload(ErrorCode.KafkaStorageError) };
+        Host = new StateMachineHost<TStateMachine, TRecord>(stateMachine, _journal, errors)
+        {
+            Torn = () => Unload(ErrorCode.KafkaStorageError),
+            Failed = Reload,
+        };
     }
 
     /// <summary>Reports the progress of a long load on the shard, every five seconds and at the end.</summary>
@@ -115,6 +120,27 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         Host.Unload(error);
     }
 
+    // The operation may have changed a part of the state, and the log is the only state that can be trusted. The delay limits the cost of
+    // an operation that fails again after every load.
+    private void Reload(Exception cause)
+    {
+        ReportFailure(cause);
+        Unload(ErrorCode.NotLeaderOrFollower);
+        var load = _load;
+        Loop.Timers.Set(new ActionTimer(LoadUnlessStopped), Loop.NowUs + RetryUs);
+
+        void LoadUnlessStopped()
+        {
+            if (load == _load)
+            {
+                OnStateChanged(_replica.State);
+            }
+        }
+    }
+
+    private void ReportFailure(Exception cause) =>
+        _replica.Shard.Health.Failures.Report(FailureKind.Coordinator, $"{_replica.Partition}", cause);
+
     private void ReadChunk(int load, long offset) => _background.Post(new ActionTask(() =>
     {
         try
@@ -128,11 +154,11 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
             _background.Post(new ActionTask(() => _background.Timers.Set(
                 new ActionTimer(() => ReadChunk(load, offset)), _background.NowUs + RetryUs)));
         }
-        catch (Exception e) when (e is IOException or MalformedException)
+        catch (Exception e) when (ContainedFailures.CanContain(e))
         {
-            if (e is IOException disk)
+            if (DirectoryHealth.IsDiskFailureOnRead(e))
             {
-                _replica.ReadFailed(disk);
+                _replica.ReadFailed(e);
             }
 
             Loop.Post(new ActionTask(() => FailLoad(load, e)));
@@ -147,9 +173,17 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
             return;
         }
 
-        foreach (var (record, offset) in chunk.Records)
+        try
         {
-            Host.Load(record, offset);
+            foreach (var (record, offset) in chunk.Records)
+            {
+                Host.Load(record, offset);
+            }
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            FailLoad(load, e);
+            return;
         }
 
         if (chunk.IsLast && chunk.NextOffset >= _journal.EndOffset)
@@ -182,6 +216,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         if (load == _load)
         {
             _report($"cannot load {_replica.Partition}: {cause.Message}");
+            ReportFailure(cause);
             Host.Unload(ErrorCode.NotLeaderOrFollower);
         }
     }

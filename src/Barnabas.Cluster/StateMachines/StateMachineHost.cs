@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 
 namespace Barnabas.Cluster.StateMachines;
 
@@ -59,6 +60,12 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
     /// </summary>
     public Action? Torn { get; set; }
 
+    /// <summary>
+    /// Called after an operation has thrown and has failed with UNKNOWN_SERVER_ERROR. The owner decides whether the state is still valid.
+    /// Without it, the exception reaches the caller. Set once, before the first operation.
+    /// </summary>
+    public Action<Exception>? Failed { get; set; }
+
     /// <summary>Runs an operation, then appends and replays its records and parks its reply; or rejects it immediately.</summary>
     public void Submit(Operation<TStateMachine, TRecord> operation, long nowMs)
     {
@@ -72,10 +79,21 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
 
         _deciding = true;
         _decision.Begin(_journal.EndOffset);
-        operation.Decide(StateMachine, _decision, nowMs);
-        var appended = AppendAndReplay(operation, nowMs);
-        _decision.End();
-        _deciding = false;
+        JournalAppend appended;
+        try
+        {
+            operation.Decide(StateMachine, _decision, nowMs);
+            appended = AppendAndReplay(operation, nowMs);
+        }
+        catch (Exception e) when (Failed is not null && ContainedFailures.CanContain(e))
+        {
+            EndDecision();
+            operation.Finish(ErrorCode.UnknownServerError);
+            Failed(e);
+            return;
+        }
+
+        EndDecision();
         if (appended.Error != ErrorCode.None)
         {
             OnAppendFailed(operation, appended);
@@ -92,8 +110,15 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
         Check.That(!_deciding);
         if (State == StateMachineStatus.Active)
         {
-            StateMachine.Replay(record, offset);
-            ReplayedOffset = offset + 1;
+            try
+            {
+                StateMachine.Replay(record, offset);
+                ReplayedOffset = offset + 1;
+            }
+            catch (Exception e) when (Failed is not null && ContainedFailures.CanContain(e))
+            {
+                Failed(e);
+            }
         }
     }
 
@@ -102,7 +127,14 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
     {
         while (_parked.TakeBelow(_journal.HighWatermark) is { } operation)
         {
-            operation.Finish(ErrorCode.None);
+            try
+            {
+                operation.Finish(ErrorCode.None);
+            }
+            catch (Exception e) when (Failed is not null && ContainedFailures.CanContain(e))
+            {
+                Failed(e);
+            }
         }
     }
 
@@ -146,6 +178,12 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
         {
             operation.Finish(error);
         }
+    }
+
+    private void EndDecision()
+    {
+        _decision.End();
+        _deciding = false;
     }
 
     private ErrorCode GetAdmissionError(Operation<TStateMachine, TRecord> operation) => State switch

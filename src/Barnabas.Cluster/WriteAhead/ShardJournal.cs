@@ -102,10 +102,10 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
     }
 
     /// <summary>
-    /// Empties the cache for a checkpoint, waiting for disk space if necessary. <paramref name="done"/> receives the files that the
-    /// checkpoint must sync, and also runs if the directory fails.
+    /// Empties the cache for a checkpoint. On a full disk, it uses the journal's reserve, and then waits for space.
+    /// <paramref name="done"/> receives the files that the checkpoint must sync, and also runs if the directory fails.
     /// </summary>
-    public void WriteBackAll(Action<List<IDiskFile>> done)
+    public void WriteBackAll(Action<List<IDiskFile>> done, bool mayUseReserve = true)
     {
         try
         {
@@ -114,10 +114,16 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
                 WriteBack(emptiesCache: true);
             }
         }
+        catch (DiskFullException e) when (mayUseReserve)
+        {
+            Health.OnResourceExhausted(e);
+            journal.UseReserve(() => Loop.Post(new ActionTask(() => WriteBackAll(done, mayUseReserve: false))));
+            return;
+        }
         catch (ResourceExhaustedException e) when (!journal.IsEnding)
         {
             Health.OnResourceExhausted(e);
-            Loop.Timers.Set(new ActionTimer(() => WriteBackAll(done)), Loop.NowUs + RetryUs);
+            Loop.Timers.Set(new ActionTimer(() => WriteBackAll(done, mayUseReserve)), Loop.NowUs + RetryUs);
             return;
         }
         catch (IOException e)

@@ -15,7 +15,11 @@ namespace Barnabas.Cluster.WriteAhead;
 /// <param name="Deletions">A loop for the slow end of a checkpoint, which must not delay those syncs.</param>
 /// <param name="Randomness">Generates the salts of the files.</param>
 public sealed record JournalDependencies(
-    JournalSettings Settings, LogDirectory Files, DirectoryHealth Health, Loop Loop, Loop Deletions, Randomness Randomness);
+    JournalSettings Settings, LogDirectory Files, DirectoryHealth Health, Loop Loop, Loop Deletions, Randomness Randomness)
+{
+    /// <summary>Returns the number of partitions in the directory, on any thread.</summary>
+    public Func<int> CountPartitions { get; init; } = static () => 0;
+}
 
 /// <summary>
 /// The shared journal of one log directory. It exists on disk only while shards request it. A checkpoint switches the shards to a new file
@@ -30,6 +34,9 @@ public sealed class SharedJournal
     private const int MinFlushes = 4;
     private const long RetryUs = 500_000;
 
+    // The cached bytes of a partition can need one more block than their size.
+    private const long BlockBytes = 4096;
+
     private readonly JournalDependencies _dependencies;
     private readonly ShardJournal[] _shards;
     private readonly List<JournalSync> _syncs = [];
@@ -37,9 +44,9 @@ public sealed class SharedJournal
     private List<Action> _drainCallbacks = [];
     private JournalFile? _file, _retiring;
     private Action? _stopped;
-    private long _lastNumber, _fullNumber, _syncCount;
+    private long _lastNumber, _fullNumber, _syncCount, _reservedBytes;
     private int _isRequested, _isDrainRequested, _flushCount;
-    private bool _isCheckpointing, _sharesSyncs, _hasSharedSyncs, _isEnding;
+    private bool _isCheckpointing, _sharesSyncs, _hasSharedSyncs, _isEnding, _hasReserveFile, _hasLeftFile;
 
     /// <summary>Creates the journal and attaches it to the directory's shards. Call before the first replica is created.</summary>
     public SharedJournal(JournalDependencies dependencies, IEnumerable<PartitionShard> shards)
@@ -52,6 +59,9 @@ public sealed class SharedJournal
 
     /// <summary>The size of the file that takes new batches, or 0 if the journal is not in use. Thread-safe.</summary>
     public long SizeBytes => Volatile.Read(ref _file)?.SizeBytes ?? 0;
+
+    /// <summary>Whether a file could not be deleted, so that it has records for the next startup. Thread-safe.</summary>
+    public bool HasLeftFile => Volatile.Read(ref _hasLeftFile);
 
     /// <summary>The number of syncs that completed flushes so far. Thread-safe.</summary>
     public long SyncCount => Volatile.Read(ref _syncCount);
@@ -87,7 +97,22 @@ public sealed class SharedJournal
     /// cache must still fit in the segments. Thread-safe.
     /// </summary>
     internal JournalFile? GetWritableFile() => Volatile.Read(ref _file) is { } file && file.SizeBytes < 2 * Settings.FileBytes
-        && Health.FreeSpace.Has(Settings.CacheBytes) ? file : null;
+        && Volatile.Read(ref _reservedBytes) > 0 && Health.FreeSpace.Has(Settings.CacheBytes) ? file : null;
+
+    /// <summary>
+    /// Frees the reserved space during a checkpoint that has found the disk full, and runs <paramref name="released"/> on the journal's
+    /// loop. The journal then takes no more frames until a later checkpoint has reserved the space again. Thread-safe.
+    /// </summary>
+    internal void UseReserve(Action released) => Post(() =>
+    {
+        if (ReleaseReserve())
+        {
+            // Shards may already have cached bytes for the next file.
+            RequestDrain();
+        }
+
+        released();
+    });
 
     /// <summary>Opens the journal, or keeps it open past the next checkpoint. Thread-safe.</summary>
     internal void Request()
@@ -204,6 +229,7 @@ public sealed class SharedJournal
             return;
         }
 
+        ReleaseReserve();
         TakeDrainCallbacks().ForEach(drained => drained());
         if (_stopped is { } stopped)
         {
@@ -214,6 +240,11 @@ public sealed class SharedJournal
         else if (Volatile.Read(ref _isRequested) == 1 && !IsEnding)
         {
             Volatile.Write(ref _file, TryCreateFile());
+            if (_file is null)
+            {
+                ReleaseReserve();
+            }
+
             Loop.Timers.Set(_timer, Loop.DueIn(Settings.CheckpointMs));
         }
     }
@@ -221,12 +252,39 @@ public sealed class SharedJournal
     private JournalFile? TryCreateFile()
     {
         JournalFile? file = null;
-        if (!IsEnding && Settings.GetMode() != JournalMode.Off && Health.FreeSpace.Has(Settings.CacheBytes))
+        var neededBytes = Settings.CacheBytes + (BlockBytes * _dependencies.CountPartitions());
+        var missingBytes = Math.Max(0, neededBytes - _reservedBytes);
+        if (!IsEnding && Settings.GetMode() != JournalMode.Off && Health.FreeSpace.Has(Settings.CacheBytes + missingBytes))
         {
-            Health.Guard(() => file = _dependencies.Files.CreateJournalFile(++_lastNumber, _dependencies.Randomness.NextUInt64()));
+            Health.Guard(() =>
+            {
+                if (missingBytes > 0)
+                {
+                    // A failed attempt can leave a part of the space, which must be released too.
+                    _hasReserveFile = true;
+                    _dependencies.Files.JournalReserve.Acquire(neededBytes);
+                    Volatile.Write(ref _reservedBytes, neededBytes);
+                }
+
+                file = _dependencies.Files.CreateJournalFile(++_lastNumber, _dependencies.Randomness.NextUInt64());
+            });
         }
 
         return file;
+    }
+
+    // Returns whether there was a reserve.
+    private bool ReleaseReserve()
+    {
+        if (!_hasReserveFile)
+        {
+            return false;
+        }
+
+        _hasReserveFile = false;
+        Volatile.Write(ref _reservedBytes, 0);
+        Health.Guard(_dependencies.Files.JournalReserve.Release);
+        return true;
     }
 
     // A shard that runs the task below has ended every turn in which it could still see the old file.
@@ -280,6 +338,7 @@ public sealed class SharedJournal
             Health.Fail(Operation, e);
         }
 
+        Volatile.Write(ref _hasLeftFile, true);
         old.Dispose();
         Post(() => EndCheckpoint(drained));
     }

@@ -87,6 +87,9 @@ public sealed class CompactionJob : IDisposable
     /// <summary>The log's truncation count when the job was created.</summary>
     internal int Generation => _input.Generation;
 
+    /// <summary>Whether the log was truncated after the job was planned, so that its reads may fail. Thread-safe.</summary>
+    public bool IsOutdated => _input.Plan.View.Generation.HasEnded;
+
     /// <summary>Processes approximately the given number of bytes.</summary>
     public CompactionStep Step(int maxBytes)
     {

@@ -48,7 +48,7 @@ internal static class OffsetCheckpoint
         }
         catch (MalformedException e)
         {
-            throw new IOException(e.Message, e);
+            throw new CorruptLogException(e.Message, e);
         }
 
         return offsets;

@@ -22,7 +22,7 @@ public readonly record struct UnreadRecord(long Offset, bool Exists, long Timest
 
 /// <summary>
 /// Offset lookups on a published view. They may read and decompress batches, so run them on a background thread. Stateless. Disk failures
-/// throw <see cref="IOException"/>.
+/// and corrupt segments throw <see cref="IOException"/>.
 /// </summary>
 public static class LogLookup
 {
@@ -119,7 +119,7 @@ public static class LogLookup
     {
         var (segment, end) = (view.Segments[index], view.GetEndPosition(index));
         Span<byte> buffer = stackalloc byte[ScanBytes];
-        var scan = segment.Scan(segment.FindPosition(offset, end, mayRead: true), end, buffer);
+        var scan = segment.Scan(segment.FindReadPosition(offset, end), end, buffer);
         while (--budget >= 0 && scan.MoveNext(out var batch))
         {
             if (batch.LastOffset >= offset && (batch.Magic != RecordBatchHeader.MagicV2 || HasData(view, batch.Header)))
@@ -128,6 +128,7 @@ public static class LogLookup
             }
         }
 
+        segment.ThrowIfInvalid(scan);
         return null;
     }
 
@@ -205,7 +206,7 @@ public static class LogLookup
         var end = view.GetEndPosition(index);
         var from = segment.BaseOffset + segment.Times.Floor(query.TimestampMs).RelativeOffset;
         Span<byte> buffer = stackalloc byte[ScanBytes];
-        var scan = segment.Scan(segment.FindPosition(from, end, mayRead: true), end, buffer);
+        var scan = segment.Scan(segment.FindReadPosition(from, end), end, buffer);
         while (scan.MoveNext(out var batch))
         {
             if (query.MayMatch(batch) && SearchBatch(segment, scan.Position, batch, query) is { } found)
@@ -214,6 +215,7 @@ public static class LogLookup
             }
         }
 
+        segment.ThrowIfInvalid(scan);
         return null;
     }
 
@@ -230,7 +232,7 @@ public static class LogLookup
         }
 
         var bytes = new byte[batch.SizeBytes];
-        segment.Data.Read(bytes, position);
+        new FileSlice(segment.Lease, position, bytes.Length).ReadExactly(bytes);
         try
         {
             return FindFirstRecord(batch, bytes.AsSpan(RecordBatchHeader.HeaderBytes), query);

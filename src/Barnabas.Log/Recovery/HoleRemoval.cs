@@ -43,7 +43,7 @@ internal static class HoleRemoval
             var read = source.Read(chunk.AsSpan(0, (int)Math.Min(chunk.Length, end - at)), at);
             if (read == 0)
             {
-                throw new IOException($"{source.Path} became shorter during recovery");
+                throw new CorruptLogException($"{source.Path} became shorter during recovery");
             }
 
             target.Write(chunk.AsSpan(0, read), to + at - from);

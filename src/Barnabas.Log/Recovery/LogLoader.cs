@@ -178,7 +178,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var fileBytes = data.Length;
         if (fileBytes > int.MaxValue)
         {
-            throw new IOException($"{path} has {fileBytes} bytes, which exceeds the maximum segment size");
+            throw new CorruptLogException($"{path} has {fileBytes} bytes, which exceeds the maximum segment size");
         }
 
         var modifiedMs = _indexes.GetModifiedMs(baseOffset);

@@ -22,6 +22,7 @@ internal sealed class Segment
     private int _reservedEnd;
 
     private const long NotLoaded = long.MinValue;
+    private const int Unreachable = -2;
 
     /// <summary>Creates a segment whose offset and time indexes are loaded from disk on first use.</summary>
     internal Segment(
@@ -214,7 +215,28 @@ internal sealed class Segment
     /// Returns the position of the first batch that ends at or after <paramref name="offset"/>, or <paramref name="end"/> if no such batch
     /// starts before that position. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
     /// </summary>
-    internal int FindPosition(long offset, int end, bool mayRead)
+    internal int FindPosition(long offset, int end, bool mayRead) =>
+        TryFindPosition(offset, end, mayRead) is var position and not Unreachable ? position : end;
+
+    /// <summary>
+    /// Like <see cref="FindPosition"/>, for a reader, which must not take invalid bytes for the end of the segment and skip the records
+    /// after them.
+    /// </summary>
+    /// <exception cref="CorruptLogException">The batches before the offset are invalid.</exception>
+    internal int FindReadPosition(long offset, int end) => TryFindPosition(offset, end, mayRead: true) is var position and not Unreachable
+        ? position
+        : throw new CorruptLogException($"{GetPath(SegmentNames.Data)} is corrupt or too short at or before offset {offset}");
+
+    /// <summary>Throws <see cref="CorruptLogException"/> if a scan of this segment has stopped at bytes that are not a batch.</summary>
+    internal void ThrowIfInvalid(in BatchScan scan)
+    {
+        if (scan.HasInvalidBatch)
+        {
+            throw CreateInvalidBatchException(scan.Position);
+        }
+    }
+
+    private int TryFindPosition(long offset, int end, bool mayRead)
     {
         if (offset <= BaseOffset)
         {
@@ -242,12 +264,12 @@ internal sealed class Segment
     /// <summary>Scans the batches from a boundary to <paramref name="end"/>, skipping corrupt ranges.</summary>
     internal BatchScan Scan(int position, int end, Span<byte> buffer) => new(Data, position, end, buffer, CorruptRanges);
 
-    /// <summary>Returns the size of the batch at a position, or 0 if there is none.</summary>
+    /// <summary>Returns the size of the batch at a position, which must be a batch boundary.</summary>
     internal int BatchBytesAt(int position, int end)
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
         var scan = new BatchScan(Data, position, end, buffer);
-        return scan.MoveNext(out var batch) ? (int)batch.SizeBytes : 0;
+        return scan.MoveNext(out var batch) ? (int)batch.SizeBytes : throw CreateInvalidBatchException(position);
     }
 
     /// <summary>Returns the base offset of the batch at a position, which must be a batch boundary.</summary>
@@ -255,9 +277,7 @@ internal sealed class Segment
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
         var scan = new BatchScan(Data, position, end, buffer);
-        return scan.MoveNext(out var batch)
-            ? batch.BaseOffset
-            : throw new IOException($"{GetPath(SegmentNames.Data)}: no valid batch at byte {position}");
+        return scan.MoveNext(out var batch) ? batch.BaseOffset : throw CreateInvalidBatchException(position);
     }
 
     /// <summary>Returns a new active segment over the same file, truncated at a position. Existing views keep the old instance.</summary>
@@ -294,6 +314,9 @@ internal sealed class Segment
     /// <summary>Loads all indexes into memory. Call it before their files are replaced or deleted.</summary>
     internal void LoadIndexes() => _ = (Offsets, Times);
 
+    private CorruptLogException CreateInvalidBatchException(int position) =>
+        new($"{GetPath(SegmentNames.Data)}: no valid batch at byte {position}");
+
     private int ScanForPosition(long offset, int end)
     {
         var relative = offset - BaseOffset;
@@ -314,7 +337,9 @@ internal sealed class Segment
             }
         }
 
-        return TryScanTo(offset, before, end, buffer, out var position) || TryScanTo(offset, 0, end, buffer, out position) ? position : end;
+        return TryScanTo(offset, before, end, buffer, out var position) || TryScanTo(offset, 0, end, buffer, out position)
+            ? position
+            : Unreachable;
     }
 
     /// <summary>

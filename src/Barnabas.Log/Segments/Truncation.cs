@@ -96,7 +96,7 @@ internal static class Truncation
         if (data.Length is > 0 and var bytes)
         {
             data.Dispose();
-            throw new IOException(
+            throw new CorruptLogException(
                 $"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
         }
 

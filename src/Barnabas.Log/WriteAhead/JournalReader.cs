@@ -25,7 +25,7 @@ internal sealed class JournalReader
         // The header is synced before the first frame is written, so only a file without frames can have an incomplete one.
         if (_length > _header.Length && JournalFormat.ReadVersion(_header) is var version and not JournalFormat.Version)
         {
-            throw new IOException(version is null
+            throw new CorruptLogException(version is null
                 ? $"{file.Path} has a corrupt header, so its records cannot be read. Restore the file, or move it elsewhere to continue "
                     + "without its records"
                 : $"{file.Path} has journal format {version}, which this release cannot read. Run 'barnabas log replay' with the release "

@@ -46,7 +46,7 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
         var entries = disk.List(directory);
         if (entries.FirstOrDefault(entry => entry.IsDirectory || !JournalFormat.IsFileName(entry.Name)) is { } foreign)
         {
-            throw new IOException($"{Path.Join(directory, foreign.Name)} is not a journal file; move it elsewhere");
+            throw new CorruptLogException($"{Path.Join(directory, foreign.Name)} is not a journal file; move it elsewhere");
         }
 
         var paths = entries.Select(entry => Path.Join(directory, entry.Name)).ToList();
@@ -84,7 +84,8 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
                 if (entry.Length <= 0 || entry.Length > frame.Length - JournalEntry.HeaderBytes || entry.BaseOffset < 0
                     || entry.Position < 0 || entry.Position > int.MaxValue - entry.Length)
                 {
-                    throw new IOException($"{path} has an invalid entry. Move the file elsewhere to continue without its records");
+                    throw new CorruptLogException(
+                        $"{path} has an invalid entry. Move the file elsewhere to continue without its records");
                 }
 
                 Apply(entry, frame.Slice(JournalEntry.HeaderBytes, entry.Length));
@@ -195,7 +196,7 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             + (_missing.Count > 5 ? $" and {_missing.Count - 5} more" : "");
         _warnings.Add(discardsMissing
             ? $"discarded the journal's records for {names}"
-            : throw new IOException(
+            : throw new CorruptLogException(
                 $"{directory} has records for {names}, but the partition directory is missing or unreadable. Restore the directory, or "
                 + $"discard those records with 'barnabas log replay --discard-missing {logDirectory}'"
                 + (partitions.FirstOrDefault(partition => partition.Error is not null) is { } unusable ? $". {unusable.Error}" : "")));

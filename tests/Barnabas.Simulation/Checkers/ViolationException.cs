@@ -1,9 +1,10 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>Thrown when an invariant is violated. Ends the run of the seed.</summary>
-internal sealed class ViolationException(Invariant invariant, string message) : Exception($"{invariant} violated: {message}")
+internal sealed class ViolationException(Invariant invariant, string message) : FatalException($"{invariant} violated: {message}")
 {
     public Invariant Invariant => invariant;
 

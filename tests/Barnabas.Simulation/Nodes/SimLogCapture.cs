@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Barnabas.Broker.Logging;
-using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Nodes;
 
@@ -22,7 +21,7 @@ internal sealed class SimLogCapture : MemoryStream
     /// <summary>All warnings and errors.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
-    /// <summary>The exceptions that handlers have thrown.</summary>
+    /// <summary>The failures that the node has confined to a request or a partition.</summary>
     public IReadOnlyList<string> HandlerErrors => _handlerErrors;
 
     /// <inheritdoc/>
@@ -41,7 +40,7 @@ internal sealed class SimLogCapture : MemoryStream
             case "replicas" or "cleaner" or "groups" or "transactions" when level is "warn" or "error":
                 _reports.Add(Field("message"));
                 break;
-            case "network" when level is "error" && !fault.Contains(nameof(SimCrashException), StringComparison.Ordinal):
+            case "failure":
                 _handlerErrors.Add($"{Field("message")}: {fault}");
                 break;
         }

@@ -111,6 +111,19 @@ public sealed class BannedTests
         Sources.AssertNone("State is owned by a loop, so Log and Cluster must not use lock or async:", findings);
     }
 
+    /// <summary>The metadata log is exempt, because a node cannot continue without it, whatever the cause.</summary>
+    [Fact]
+    public void Only_the_disk_creates_the_exception_that_takes_a_directory_offline()
+    {
+        var findings =
+            from file in Sources.CSharp([.. SingleWriter, $"{Broker}/Handlers", $"{Broker}/Shares", $"{Broker}/Schedules"])
+            where !file.Path.Contains("/Raft/", StringComparison.Ordinal) && !file.Path.Contains("/Metadata/", StringComparison.Ordinal)
+            from creation in file.Tree.DescendantNodes().OfType<ObjectCreationExpressionSyntax>()
+            where creation.Type.ToString() == nameof(IOException)
+            select file.GetLocation(creation);
+        Sources.AssertNone("Throw CorruptLogException if the operating system has reported no error:", findings);
+    }
+
     [Fact]
     public void Flush_methods_that_hide_fsync_failures_are_not_used()
     {

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Directories;
@@ -83,8 +84,8 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
         var view = opened.Log.Publish(opened.Log.LogEndOffset);
         var served = Read(view, found.Path, directory.WasClean);
         CheckNothingLost(found.Path, view, served, directory.WasClean);
-        _ = LogLookup.ByTimestamp(view, NowMs);
-        _ = LogLookup.MaxTimestamp(view);
+        _ = IsCorrupt(() => LogLookup.ByTimestamp(view, NowMs));
+        _ = IsCorrupt(() => LogLookup.MaxTimestamp(view));
         opened.Log.Close();
     }
 
@@ -94,8 +95,9 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
         var served = new HashSet<long>();
         for (var offset = view.LogStartOffset; offset < view.LogEndOffset;)
         {
-            var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
-            if (slice.ErrorCode == ErrorCode.CorruptMessage || (slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty))
+            var slice = default(LogSlice);
+            if (IsCorrupt(() => slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true))
+                || slice.ErrorCode == ErrorCode.CorruptMessage || (slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty))
             {
                 offset = NextWritten(folder, offset);
                 continue;
@@ -111,6 +113,20 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
         }
 
         return served;
+    }
+
+    /// <summary>Returns whether a read finds corruption that recovery had no reason to look for. Such a request fails.</summary>
+    private static bool IsCorrupt(Action read)
+    {
+        try
+        {
+            read();
+            return false;
+        }
+        catch (CorruptLogException)
+        {
+            return true;
+        }
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Segments;
@@ -41,7 +42,7 @@ public sealed class TruncationTests : IDisposable
         var bytes = File.ReadAllBytes(path);
 
         // Pretend that no segment was listed, so that the log restarts at its first offset.
-        var exception = Assert.Throws<IOException>(() => Truncation.Restart(_fixture.Disk, _fixture.Directory, ([], 0), 0, 1));
+        var exception = Assert.Throws<CorruptLogException>(() => Truncation.Restart(_fixture.Disk, _fixture.Directory, ([], 0), 0, 1));
         Assert.Contains(path, exception.Message);
         Assert.Equal(bytes, File.ReadAllBytes(path));
     }

@@ -48,10 +48,10 @@ internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int st
             var memory = cache.Memory.Rent();
             try
             {
-                ColdReads.ThrowIfTruncated(file, start + file.ReadUncached(memory.Span[..(end - start)], start), end);
+                CorruptLogException.ThrowIfShort(file, start + file.ReadUncached(memory.Span[..(end - start)], start), end);
                 _memory = memory;
             }
-            catch (IOException)
+            catch
             {
                 memory.Release();
                 throw;

@@ -64,7 +64,7 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
             // A block extends beyond the slice, possibly to bytes that only the shared journal's cache has.
             blocks.ForEach(block => block.Load(slice.Lease.Data));
         }
-        catch (IOException)
+        catch
         {
             blocks.ForEach(block => block.Release());
             throw;
@@ -78,15 +78,6 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         }
 
         return blocks;
-    }
-
-    /// <summary>Throws if a read ended at a position before the expected end.</summary>
-    internal static void ThrowIfTruncated(IDiskFile file, int position, int end)
-    {
-        if (position < end)
-        {
-            throw new IOException($"{file.Path} ends unexpectedly at byte {position}");
-        }
     }
 
     private static void ReadAhead(SegmentLease lease, int nextBatchPosition, List<ColdBlock> blocks)
@@ -147,7 +138,7 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
                 position += read;
             }
 
-            ThrowIfTruncated(slice.Data, position, slice.End);
+            CorruptLogException.ThrowIfShort(slice.Data, position, slice.End);
         }
         finally
         {

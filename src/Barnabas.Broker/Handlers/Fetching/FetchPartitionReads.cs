@@ -1,9 +1,12 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
@@ -269,11 +272,14 @@ internal sealed class FetchPartitionReads
         {
             return TryReadLog(partition, ref read, cold, bytesLeft, isFirst);
         }
-        catch (IOException e)
+        catch (Exception e) when (ContainedFailures.CanContain(e))
         {
-            replica.ReadFailed(e, read.View ?? replica.View);
+            var view = read.View ?? replica.View;
+            replica.ReadFailed(e, view);
             read.Release();
-            read.Error = ErrorCode.KafkaStorageError;
+
+            // Clients retry a storage error without limit, which helps only if the cause is temporary or another broker takes over.
+            read.Error = e is CorruptLogException && !view.Generation.HasEnded ? ErrorCode.CorruptMessage : ErrorCode.KafkaStorageError;
             read.View = null;
             return true;
         }

@@ -138,8 +138,12 @@ internal static class FetchResponseEncoder
         {
             var records = read.Records;
             read.Records = default;
+
+            // After a truncation, the replica's callback would take the end of the file for corruption.
+            var readFailed = partition.Replica!.OnReadFailed;
             request.AddSlice(
-                recordsPosition, records.Data, records.Position, records.Length, records.Lease, partition.Replica!.OnReadFailed);
+                recordsPosition, records.Data, records.Position, records.Length, records.Lease,
+                read.View!.Generation.HasEnded ? null : readFailed);
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : Message
                         {
                             (result.ErrorCode, result.LowWatermark) = (error, start);
                             complete();
-                        }));
+                        }), failed: () => result.ErrorCode = ErrorCode.KafkaStorageError);
                 }
             }
 

@@ -21,7 +21,7 @@ internal sealed class DescribeLogDirsHandler(
     : MessageHandler<DescribeLogDirsRequest>(ApiKey.DescribeLogDirs)
 {
     /// <inheritdoc/>
-    protected override void Handle(Request request, DescribeLogDirsRequest message) => background.Post(new ActionTask(() =>
+    protected override void Handle(Request request, DescribeLogDirsRequest message) => request.CompleteOn(background, () =>
     {
         var response = new DescribeLogDirsResponse();
 
@@ -33,8 +33,8 @@ internal sealed class DescribeLogDirsHandler(
             response.Results.Add(Describe(path, requested));
         }
 
-        request.Complete(response);
-    }));
+        return response;
+    });
 
     private DescribeLogDirsResponse.DescribeLogDirsResult Describe(string path, HashSet<(string, int)>? requested)
     {

@@ -27,7 +27,9 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
                 (result.ErrorCode, result.ErrorMessage) = Find(topic.Name, index, out var replica);
                 if (result.ErrorCode == ErrorCode.None)
                 {
-                    fanOut.Run(replica, () => result.ActiveProducers = replica.DescribeProducers().Select(Describe).ToList());
+                    fanOut.Run(
+                        replica, () => result.ActiveProducers = replica.DescribeProducers().Select(Describe).ToList(),
+                        failed: () => result.ErrorCode = ErrorCode.KafkaStorageError);
                 }
             }
         }

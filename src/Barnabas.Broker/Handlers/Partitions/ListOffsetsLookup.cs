@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
@@ -60,7 +61,7 @@ internal sealed class ListOffsetsLookup(
                 SetResult(null);
             }
         }
-        catch (IOException e)
+        catch (Exception e) when (ContainedFailures.CanContain(e))
         {
             Replica.ReadFailed(e, initialView);
             Fail(ErrorCode.KafkaStorageError);

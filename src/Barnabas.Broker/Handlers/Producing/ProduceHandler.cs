@@ -1,5 +1,6 @@
 using System.Text;
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Partitions;
@@ -310,12 +311,25 @@ internal sealed class ProduceHandler(
                 if (part.Error == ErrorCode.None && part.Work != BatchWork.None)
                 {
                     using var aside = new BackgroundQuotaScope(work.Request);
-                    handler.ValidateOrRewrite(part, nowMs);
+                    Validate(part, nowMs);
                 }
             }
 
             // The append continues on the connection's loop, because only an I/O loop may run an idle shard's turn inline.
             work.Request.Loop.Post(new ActionTask(work.Append));
+        }
+
+        private void Validate(PartitionAppend part, long nowMs)
+        {
+            try
+            {
+                handler.ValidateOrRewrite(part, nowMs);
+            }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                work.Request.Connection.ReportFailure(work.Request, e);
+                part.Reject(ErrorCode.UnknownServerError);
+            }
         }
     }
 }

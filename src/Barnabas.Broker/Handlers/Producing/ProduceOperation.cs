@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
@@ -190,7 +191,17 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             return;
         }
 
-        WriteResponse(request);
+        try
+        {
+            WriteResponse(request);
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            Clear();
+            request.Fail(e);
+            return;
+        }
+
         Clear();
         request.Complete();
     }

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
@@ -33,7 +32,7 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
 
         var isMetadata = topic.Name == TopicNames.ClusterMetadata && requested.Partition == 0;
         var listener = request.Connection.Listener.Name;
-        quorum.ReadLoop.Post(new ActionTask(() =>
+        request.CompleteOn(quorum.ReadLoop, () =>
         {
             var status = quorum.Status;
             var chunk = new FetchSnapshotResponse.PartitionSnapshot
@@ -56,8 +55,8 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
                 response.NodeEndpoints.Add(new() { NodeId = status.LeaderId, Host = leader.Host, Port = leader.Port });
             }
 
-            request.Complete(response);
-        }));
+            return response;
+        });
     }
 
     private void Read(FetchSnapshotResponse.PartitionSnapshot chunk, int maxBytes)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Base.Failures;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Metrics.Lag;
@@ -35,6 +36,9 @@ internal sealed record MetricsDependencies(
 
     /// <summary>The audit log, which counts denials and failed authentications.</summary>
     public required AuditLog Audit { get; init; }
+
+    /// <summary>The failures that the node has confined to a request or a partition.</summary>
+    public required ContainedFailures Failures { get; init; }
 }
 
 /// <summary>The components of the broker role that the metrics are read from. Immutable.</summary>
@@ -113,7 +117,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
 
     private Action<PrometheusText>[] Families(MetadataImage image) =>
     [
-        ProcessFamilies.Write, WriteFileCache, WriteSecurity, text => WriteController(text, image), WriteQuorum,
+        ProcessFamilies.Write, WriteFileCache, WriteSecurity, WriteFailures, text => WriteController(text, image), WriteQuorum,
         text => WriteCluster(text, image),
     ];
 
@@ -148,6 +152,15 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         Gauge(text, "barnabas_log_open_files", dependencies.Files.OpenCount, "Number of open segment files");
         Gauge(text, "barnabas_log_max_open_files", dependencies.Files.Capacity, "Number of segment files that stay open");
         Counter(text, "barnabas_log_file_reopens_total", dependencies.Files.ReopenCount, "Number of reopened segment files");
+    }
+
+    private void WriteFailures(PrometheusText text)
+    {
+        text.Begin("barnabas_contained_failures_total", MetricKind.Counter, "Number of failures of single requests or partitions");
+        foreach (var kind in Enum.GetValues<FailureKind>())
+        {
+            text.Add(MetricLabels.Create(("kind", kind.ToString().ToLowerInvariant())), dependencies.Failures.GetCount(kind));
+        }
     }
 
     private void WriteSecurity(PrometheusText text)

@@ -20,7 +20,8 @@ internal sealed class BrokerStatistics(StatisticsSources sources)
     /// <summary>Starts sampling, if necessary, and runs an action on the statistics loop.</summary>
     public void Post(Action<StatisticsQueries> action)
     {
-        var loop = LazyInitializer.EnsureInitialized(ref _loop, () => new Loop("statistics", sources.Background, sources.Clock));
+        var loop = LazyInitializer.EnsureInitialized(
+            ref _loop, () => new Loop("statistics", sources.Background, sources.Clock) { Failures = sources.Failures });
         loop.Post(new ActionTask(() =>
         {
             action(_queries ??= new StatisticsQueries(sources, loop, new StatisticsSampler(sources, loop)));

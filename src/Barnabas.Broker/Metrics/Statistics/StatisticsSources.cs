@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Coordinators;
@@ -18,9 +19,10 @@ namespace Barnabas.Broker.Metrics.Statistics;
 /// <param name="Background">The host for the statistics loop.</param>
 /// <param name="Clock">The broker's clock.</param>
 /// <param name="Log">The broker's log.</param>
+/// <param name="Failures">The node's contained failures.</param>
 internal sealed record StatisticsSources(
     NetworkServer Network, ReplicaTable Replicas, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders,
-    ILoopHost Background, IClock Clock, OperatorLog Log)
+    ILoopHost Background, IClock Clock, OperatorLog Log, ContainedFailures Failures)
 {
     public MetadataImage Image => Groups.Image;
 

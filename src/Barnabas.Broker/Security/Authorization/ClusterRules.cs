@@ -13,7 +13,8 @@ internal static class ClusterRules
     {
         var error = (StatisticsKind)request.Kind switch
         {
-            StatisticsKind.NodeHistory when !permissions.Authorize(AclOperationCode.Describe) => ErrorCode.ClusterAuthorizationFailed,
+            StatisticsKind.NodeHistory or StatisticsKind.Failures when !permissions.Authorize(AclOperationCode.Describe) =>
+                ErrorCode.ClusterAuthorizationFailed,
             StatisticsKind.TopicHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, request.Name) =>
                 ErrorCode.TopicAuthorizationFailed,
             StatisticsKind.GroupHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.Name) =>

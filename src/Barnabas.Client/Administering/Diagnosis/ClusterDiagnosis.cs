@@ -47,7 +47,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
         Func<Task<List<Finding>>>[] checks =
         [
             () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken),
-            () => CheckVersionsAsync(cluster, cancellationToken),
+            () => FailureDiagnosis.RunAsync(admin, cancellationToken), () => CheckVersionsAsync(cluster, cancellationToken),
             () => CheckTopicsAsync(cluster, cancellationToken), () => MirrorDiagnosis.RunAsync(admin, cancellationToken),
         ];
         Func<Task<List<Finding>>>[] workloadChecks =

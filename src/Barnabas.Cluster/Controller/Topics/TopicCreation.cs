@@ -70,7 +70,7 @@ public static class TopicCreation
         ref int created)
     {
         var image = stateMachine.Image;
-        var error = CheckName(image, topic.Name);
+        var error = CheckName(image, topic.Name, stateMachine.Settings.IgnoresNameCase);
         if (!error.IsNone)
         {
             return error;
@@ -118,7 +118,7 @@ public static class TopicCreation
         .WithTarget(topic).Select(schedule => stateMachine.Image.Topics.Find(schedule)?.Partitions.Length ?? 0)
         .Append(stateMachine.Settings.DefaultPartitions).Max();
 
-    private static ApiError CheckName(MetadataImage image, string name)
+    private static ApiError CheckName(MetadataImage image, string name, bool ignoresCase)
     {
         if (name == TopicNames.ClusterMetadata)
         {
@@ -133,6 +133,14 @@ public static class TopicCreation
         if (image.Topics.Find(name) is not null)
         {
             return new ApiError(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
+        }
+
+        if (ignoresCase
+            && image.Topics.All.FirstOrDefault(topic => topic.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } twin)
+        {
+            return new ApiError(
+                ErrorCode.InvalidTopicException,
+                $"The names '{name}' and '{twin.Name}' differ only in letter case, which the broker's disk ignores. Choose another name.");
         }
 
         return TopicNames.FindCollision(name, image.Topics) is { } other

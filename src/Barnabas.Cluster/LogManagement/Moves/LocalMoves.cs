@@ -18,7 +18,7 @@ public sealed class LocalMoves
     private readonly Dictionary<TopicPartition, ReplicaMove> _running = [];
     private readonly Dictionary<TopicPartition, Action> _continuations = [];
     private readonly Dictionary<TopicPartition, ReplicaDirectory> _preferredDirectories = [];
-    private ReplicaMove[] _inProgress = [];
+    private ReplicaMove[] _published = [];
 
     internal LocalMoves(LocalReplicas replicas, DirectoryDisposal disposal, LocalReplicasDependencies dependencies)
     {
@@ -29,7 +29,11 @@ public sealed class LocalMoves
     }
 
     /// <summary>The moves in progress. Thread-safe.</summary>
-    public IReadOnlyList<ReplicaMove> InProgress => Volatile.Read(ref _inProgress);
+    public IReadOnlyList<ReplicaMove> InProgress => Array.FindAll(Volatile.Read(ref _published), move => move.Stage != MoveStage.Ended);
+
+    /// <summary>Returns the sources of the moves to a directory, until their new replicas are in the table. Thread-safe.</summary>
+    public IEnumerable<Replica> GetArriving(ReplicaDirectory directory) =>
+        Volatile.Read(ref _published).Where(move => move.To == directory).Select(move => move.Source);
 
     /// <summary>
     /// Starts moving a replica to a directory. Returns LOG_DIR_NOT_FOUND for a path not in <c>log.dirs</c>, KAFKA_STORAGE_ERROR if the
@@ -145,7 +149,6 @@ public sealed class LocalMoves
 
     private void OnMoveEnded(ReplicaMove move, MoveResult result)
     {
-        Publish();
         if (result.Leftover is { } leftover)
         {
             _disposal.RemoveLater(move.To, leftover, delayMs: 0);
@@ -172,6 +175,7 @@ public sealed class LocalMoves
     private void RemoveMove(TopicPartition partition)
     {
         _running.Remove(partition);
+        Publish();
         if (_continuations.Remove(partition, out var continuation))
         {
             continuation();
@@ -211,5 +215,5 @@ public sealed class LocalMoves
         return false;
     }
 
-    private void Publish() => Volatile.Write(ref _inProgress, [.. _running.Values.Where(move => move.Stage != MoveStage.Ended)]);
+    private void Publish() => Volatile.Write(ref _published, [.. _running.Values]);
 }

@@ -22,7 +22,7 @@ internal enum MoveStage
 
 /// <summary>
 /// A move of one replica to another log directory of this broker. Owned by the loop of <see cref="ReplicaMoves"/>; any thread may read
-/// <see cref="View"/> and cancel.
+/// <see cref="View"/> and <see cref="Stage"/>, and cancel.
 /// </summary>
 public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDirectory to)
 {

@@ -150,19 +150,31 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
                 move.Source.Retire(moves);
                 var isComplete = ReferenceEquals(move.Source.Failure, moves);
-                Post(() => Finish(move, isComplete));
+                Post(() => StoreLogStart(move, isComplete));
             }));
         }));
     }
 
-    private void Finish(ReplicaMove move, bool isComplete)
+    // A crash after the rename would otherwise restore the records that were deleted from the first segment.
+    private void StoreLogStart(ReplicaMove move, bool isComplete)
+    {
+        move.HasFrozen = isComplete;
+        if (!isComplete || !move.Source.State.Config.NeedsDurableLogStart)
+        {
+            Finish(move, isComplete);
+            return;
+        }
+
+        move.To.Shards[0].Maintenance.WriteLogStarts(isWritten => Post(() => Finish(move, isWritten)));
+    }
+
+    private void Finish(ReplicaMove move, bool canComplete)
     {
         var last = move.Source.View;
-        move.HasFrozen = isComplete;
         var bytes = 0;
         do
         {
-            if (!isComplete || !TryCopy(move, last, out bytes))
+            if (!canComplete || !TryCopy(move, last, out bytes))
             {
                 Abort(move);
                 return;

@@ -104,6 +104,66 @@ public sealed class DiskFullTests
         Assert.DoesNotContain("is offline", broker.Process.Output);
     }
 
+    [BrokerTheory(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
+    [InlineData("tmpfs", false), InlineData("ext4", false), InlineData("ext4", true)]
+    [Trait("Category", "Slow")]
+    public void Broker_with_cached_journal_bytes_restarts_on_a_disk_that_another_program_has_filled(string type, bool isKilled)
+    {
+        using var disk = new SmallFileSystem(type, megabytes: 64);
+        using var folder = new TemporaryFolder();
+        using var broker = StartWithCachedBytes(disk, folder, out var partition);
+        using var probe = partition;
+        disk.Fill(0);
+        if (isKilled)
+        {
+            broker.Kill();
+        }
+        else
+        {
+            Assert.Equal(0, broker.Terminate());
+        }
+
+        broker.Start();
+        partition.Reconnect();
+        partition.AssertNoDataLoss();
+    }
+
+    [BrokerFact(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
+    [Trait("Category", "Slow")]
+    public void Shutdown_that_leaves_a_journal_exits_with_1()
+    {
+        using var disk = new SmallFileSystem("tmpfs", megabytes: 64);
+        using var folder = new TemporaryFolder();
+        using var broker = StartWithCachedBytes(disk, folder, out var partition);
+        using var probe = partition;
+        File.Delete(disk.At("logs/barnabas-journal.reserve"));
+        disk.Fill(0);
+        Assert.Equal(1, broker.Terminate());
+        Assert.Contains($"barnabas log replay {disk.At("logs")}", broker.Process.Output);
+        disk.DeleteFiller();
+        broker.Start();
+        partition.Reconnect();
+        partition.AssertNoDataLoss();
+    }
+
+    private static BrokerProcess StartWithCachedBytes(SmallFileSystem disk, TemporaryFolder folder, out PartitionProbe partition)
+    {
+        var broker = BrokerProcess.Start(new Dictionary<string, string>
+        {
+            ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
+            ["cordoned.log.dirs"] = folder.At("metadata"),
+            ["barnabas.log.journal"] = "on",
+            ["barnabas.log.journal.cache.bytes"] = $"{4 << 20}",
+            ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
+        });
+        PartitionProbe.CreateTopic(broker, Topic, 1);
+        var probe = partition = new PartitionProbe(broker, Topic, 0);
+        var segment = disk.At($"logs/{Topic}-0/{0:D20}.log");
+        Polling.Until(() => probe.Produce(10_000) == ErrorCode.None
+            && new FileInfo(segment).Length <= (probe.Acknowledged.Count - 3) * 10_000L);
+        return broker;
+    }
+
     private static void ProduceSome(PartitionProbe partition)
     {
         for (var i = 0; i < 20; i++)

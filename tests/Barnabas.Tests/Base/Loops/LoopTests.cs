@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform;
@@ -10,6 +11,41 @@ namespace Barnabas.Tests.Base.Loops;
 /// </summary>
 public sealed class LoopTests
 {
+    [Fact]
+    public void Loop_that_serves_requests_continues_after_an_exception()
+    {
+        var (failures, hasRun) = (new ContainedFailures(), false);
+        var loop = new Loop("loop", new QueueHost(), new ManualLoopClock()) { Failures = failures };
+        loop.Queue(new ActionTask(() => throw new InvalidOperationException("bug")));
+        loop.Queue(new ActionTask(() => hasRun = true));
+        loop.RunQueued();
+        Assert.True(hasRun);
+        Assert.Equal([new(FailureKind.Request, "loop", "InvalidOperationException: bug", 1, 0)], failures.List());
+    }
+
+    [Fact]
+    public void Exception_of_an_inline_turn_is_not_contained_by_the_calling_loop()
+    {
+        var caller = new Loop("caller", new QueueHost(), new ManualLoopClock()) { Failures = new ContainedFailures() };
+        var shard = new Loop("shard", new QueueHost(), new ManualLoopClock());
+        var call = new ActionTask(() => shard.PostOrRun(new ActionTask(() => throw new InvalidOperationException("bug"))));
+        Assert.Equal("the loop shard has failed: bug", Assert.Throws<FatalException>(() => caller.PostOrRun(call)).Message);
+    }
+
+    [Fact]
+    public void Failures_of_many_subjects_are_counted_but_remembered_and_logged_within_limits()
+    {
+        var logged = 0;
+        var failures = new ContainedFailures(new ManualLoopClock(), (_, _) => logged++);
+        for (var i = 0; i < 1000; i++)
+        {
+            failures.Report(FailureKind.Read, $"t-{i % 200}", new IOException("short"));
+        }
+
+        Assert.Equal(1000, failures.GetCount(FailureKind.Read));
+        Assert.Equal((ContainedFailures.MaxSubjects, ContainedFailures.MaxSubjects), (failures.List().Count, logged));
+    }
+
     [Fact]
     public void Idle_loop_runs_a_task_inline_and_a_busy_loop_queues_it()
     {

@@ -138,7 +138,7 @@ public sealed class ColdReadsTests : IDisposable
         var file = new ColdFile(bytes: 10 * MiB) { EndsAfter = MiB + 60 };
         Assert.True(Fetch(file, 0, MiB));
         _host.Pump();
-        var error = Assert.Throws<IOException>(() => Fetch(file, MiB, 100));
+        var error = Assert.Throws<CorruptLogException>(() => Fetch(file, MiB, 100));
         Assert.Contains($"ends unexpectedly at byte {MiB + 60}", error.Message, StringComparison.Ordinal);
         Assert.Equal(0, _reads.Blocks.Count.InUse);
     }
@@ -150,7 +150,7 @@ public sealed class ColdReadsTests : IDisposable
         var file = new ColdFile(bytes: 100);
         Assert.True(Fetch(file, 0, 100));
         file.EndsAfter = 60;
-        Assert.Contains("at byte 60", Assert.Throws<IOException>(() => Fetch(file, 0, 100)).Message, StringComparison.Ordinal);
+        Assert.Contains("at byte 60", Assert.Throws<CorruptLogException>(() => Fetch(file, 0, 100)).Message, StringComparison.Ordinal);
     }
 
     private ColdReads CreateReads(long memoryBytes) => new([new Loop("cold", _host, _host)], _host, memoryBytes);

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.LogManagement;
@@ -254,6 +255,8 @@ public sealed class PartitionStateMachineTests : IDisposable
                 break;
             default:
                 bytes.AsSpan(61, second - 61).Fill(0xEE);
+                System.Buffers.Binary.BinaryPrimitives.WriteUInt32BigEndian(
+                    bytes.AsSpan(17), BatchStamp.ComputeCrc(bytes.AsSpan(0, second)));
                 break;
         }
 
@@ -295,6 +298,41 @@ public sealed class PartitionStateMachineTests : IDisposable
         Assert.Equal(ErrorCode.MessageTooLarge, AppendWords(new string('x', 1_100_000)).Result);
         Assert.Equal(ErrorCode.None, AppendWords("a").Result);
         Assert.Equal(["0 a"], GetReplayed());
+    }
+
+    [Fact]
+    public void Operation_that_throws_fails_alone_and_the_state_is_loaded_again()
+    {
+        Open();
+        AppendWords("a");
+        GetReplayed().Add("changed by the operation");
+        Assert.Equal(ErrorCode.UnknownServerError, AppendWords((string[])null!, drain: true).Result);
+        Assert.Equal(FailureKind.Coordinator, Assert.Single(_shard.Health.Failures.List()).Kind);
+        _host.MonotonicUs += 1_000_000;
+        _shard.Loop.Tick();
+        _host.Drain();
+        Assert.Equal(ErrorCode.None, AppendWords("b").Result);
+        Assert.Equal(["0 a", "1 b"], GetReplayed());
+    }
+
+    /// <summary>The checksum does not cover the base offset, which ends at byte 7. The key of the first record is at byte 66.</summary>
+    [Theory, InlineData(7), InlineData(66)]
+    public void Corrupt_batch_fails_only_the_load(int position)
+    {
+        Open();
+        AppendWords("a");
+        AppendWords("b");
+        AppendWords("c");
+        _host.OnLoop(_shard.Loop, () => _replica!.UpdateState(State(epoch: 1, leads: false)));
+        using (var file = File.OpenWrite(_folder.At($"p-0/{0:D20}.log")))
+        {
+            file.Position = position;
+            file.WriteByte(2);
+        }
+
+        _host.OnLoop(_shard.Loop, () => _replica!.UpdateState(State(epoch: 2, leads: true)));
+        Assert.Equal(ErrorCode.NotCoordinator, AppendWords("d").Result);
+        Assert.Contains("invalid batch", Assert.Single(_shard.Health.Failures.List()).Message);
     }
 
     private static ReplicaState State(int epoch, bool leads) => new(leads ? 1 : 2, epoch, epoch, [1], 1, leads, LogConfig.Default);

@@ -74,7 +74,7 @@ public sealed class JournalReplayTests : IDisposable
     public void Records_of_a_missing_partition_are_discarded_only_on_request()
     {
         Directory.Delete(Path.GetDirectoryName(_fixture.GetSegmentPath(0))!, recursive: true);
-        Assert.Contains("barnabas log replay --discard-missing", Assert.Throws<IOException>(() => _fixture.Replay()).Message);
+        Assert.Contains("barnabas log replay --discard-missing", Assert.Throws<CorruptLogException>(() => _fixture.Replay()).Message);
         Assert.Equal(_bytes, File.ReadAllBytes(_file));
         Assert.Contains("discarded", Assert.Single(_fixture.Replay(discardsMissing: true)!.Warnings));
         Assert.Equal([0, 1, 2, 3], _fixture.Recover(1).Offsets);
@@ -91,7 +91,7 @@ public sealed class JournalReplayTests : IDisposable
         }
 
         File.WriteAllBytes(_file, _bytes);
-        Assert.Contains(message, Assert.Throws<IOException>(() => _fixture.Replay()).Message);
+        Assert.Contains(message, Assert.Throws<CorruptLogException>(() => _fixture.Replay()).Message);
         Assert.True(File.Exists(_file));
     }
 

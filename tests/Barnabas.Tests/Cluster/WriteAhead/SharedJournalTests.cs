@@ -170,6 +170,38 @@ public sealed class SharedJournalTests
         Assert.Equal(fixture.Replicas[1].View.SizeBytes, new FileInfo(fixture.GetSegmentPath(1)).Length);
     }
 
+    [Theory, InlineData("checkpoint"), InlineData("shutdown"), InlineData("crash")]
+    public void Reserve_makes_room_for_the_cached_bytes_on_a_full_disk(string next)
+    {
+        using var fixture = new JournalFixture(JournalMode.On, partitions: 2);
+        fixture.Append();
+        var reserve = Path.Join(fixture.Path, JournalReserve.FileName);
+        Assert.True(File.Exists(reserve));
+        fixture.Disk.Before = (call, _) =>
+        {
+            if (call == "write" ? File.Exists(reserve) : call == "reserve")
+            {
+                throw new DiskFullException("no space", 28);
+            }
+        };
+        switch (next)
+        {
+            case "checkpoint":
+                fixture.Host.Advance(JournalFixture.CheckpointMs);
+                break;
+            case "shutdown":
+                Assert.True(Stop(fixture));
+                break;
+            default:
+                fixture.Crash();
+                fixture.Replay();
+                break;
+        }
+
+        Assert.Equal((null, false, false), (fixture.Health.Failure, Directory.Exists(fixture.JournalPath), File.Exists(reserve)));
+        Assert.Equal(fixture.Replicas[1].View.SizeBytes, new FileInfo(fixture.GetSegmentPath(1)).Length);
+    }
+
     [Fact]
     public void Shutdown_on_a_full_disk_leaves_the_journal_for_the_next_startup()
     {
@@ -178,6 +210,7 @@ public sealed class SharedJournalTests
         FailWrites(fixture, ".log");
         Assert.True(Stop(fixture));
         Assert.NotNull(fixture.Health.Failure);
+        Assert.True(fixture.Journal.HasLeftFile);
         fixture.Crash();
         fixture.Disk.Before = null;
         fixture.Replay();

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Metrics.Statistics;
@@ -9,7 +10,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Cluster;
 
-/// <summary>Returns this broker's history, rates, lag, connections or mirrors to a client, or unread records to another broker.</summary>
+/// <summary>
+/// Returns this broker's history, rates, lag, connections, mirrors or failures to a client, or unread records to another broker.
+/// </summary>
 /// <param name="statistics">The broker's statistics.</param>
 /// <param name="mirrors">The broker's mirrors.</param>
 /// <param name="lookups">A loop that may block.</param>
@@ -44,16 +47,24 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
                 break;
             case StatisticsKind.UnreadRecords when message.Positions.Count <= RemoteLeaders.MaxPositions:
                 request.ExemptIfBroker();
-                lookups.Post(new ActionTask(() => request.Complete(FindUnread(message))));
+                request.CompleteOn(lookups, () => FindUnread(message));
                 break;
             case StatisticsKind.Mirrors:
                 mirrors.Describe(message.Name, Respond);
+                break;
+            case StatisticsKind.Failures:
+                Respond(new DescribeStatisticsResponse { Failures = statistics.Sources.Failures.List().ConvertAll(ToResponse) });
                 break;
             default:
                 request.Complete(new DescribeStatisticsResponse { ErrorCode = ErrorCode.InvalidRequest });
                 break;
         }
     }
+
+    private static DescribeStatisticsResponse.Failure ToResponse(ContainedFailure failure) => new()
+    {
+        Kind = (sbyte)failure.Kind, Subject = failure.Subject, Message = failure.Message, Count = failure.Count, AgeMs = failure.AgeMs,
+    };
 
     private static bool HasValidGrid(DescribeStatisticsRequest message) =>
         message is { PointCount: > 0 and <= MaxPoints, StepMs: >= Series.LiveStepMs and <= MaxStepMs, EndMs: > 0 and < long.MaxValue / 2 };

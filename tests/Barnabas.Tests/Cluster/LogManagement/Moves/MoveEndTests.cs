@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -118,9 +119,10 @@ public sealed class MoveEndTests : IDisposable
 
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
-        Assert.True(_fixture.B.IsOnline);
+        Assert.Equal((true, true), (_fixture.A.IsOnline, _fixture.B.IsOnline));
         Assert.Contains(path, Assert.Single(_fixture.Reports));
-        Assert.Same(move.Source, _fixture.Find());
+        Assert.Equal(FailureKind.Read, Assert.Single(_fixture.A.Health.Failures.List()).Kind);
+        AssertStays(move);
     }
 
     [Fact]
