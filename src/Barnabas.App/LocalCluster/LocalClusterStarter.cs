@@ -26,8 +26,7 @@ internal static class LocalClusterStarter
         var plan = LocalClusterPlan.Create(config, arguments.Nodes);
         NodeProcess[] nodes =
         [
-            .. plan.Nodes.Select(node => new NodeProcess(
-                node, CreateStartInfo(arguments, plan, node, GetConsoleAddress(console, node, log)), log)),
+            .. plan.Nodes.Select(node => new NodeProcess(node, CreateStartInfo(arguments, plan, node, console), log)),
         ];
 
         // The nodes must not outlive an abrupt exit of this process.
@@ -68,25 +67,26 @@ internal static class LocalClusterStarter
         return new StartupException("all nodes have exited");
     }
 
-    // A node receives its address as a setting, so it would not know that a busy port is only the default.
-    private static string GetConsoleAddress(ConsoleConfig? console, LocalClusterNode node, OperatorLog log)
+    // A node derives a default address itself, because only then does it treat a busy port as a warning.
+    private static KeyValuePair<string, string>[] GetConsoleSettings(ConsoleConfig? console, LocalClusterNode node)
     {
-        var port = console?.EndPoint.Port is > 0 and var first ? first + node.Id - 1 : 0;
-        if (console is { IsDefault: true } && port > 0 && FreePorts.FindTaken(console.EndPoint.Address, port, 1) is not null)
+        if (console is { IsDefault: true, EndPoint.Port: > 0 })
         {
-            log.ForNode(node.Id).Warn("console", ConsoleConfig.DescribeBusyDefault($"port {port} is in use"));
-            return ConsoleConfig.Off;
+            return [];
         }
 
-        return console is null ? ConsoleConfig.Off : new HostAndPort($"{console.EndPoint.Address}", port).ToString();
+        var port = console?.EndPoint.Port is > 0 and var first ? first + node.Id - 1 : 0;
+        var address = console is null ? ConsoleConfig.Off : new HostAndPort($"{console.EndPoint.Address}", port).ToString();
+        return [new(ConsoleConfig.ListenKey, address)];
     }
 
-    private static ProcessStartInfo CreateStartInfo(StartArguments arguments, LocalClusterPlan plan, LocalClusterNode node, string console)
+    private static ProcessStartInfo CreateStartInfo(
+        StartArguments arguments, LocalClusterPlan plan, LocalClusterNode node, ConsoleConfig? console)
     {
         var nodeArguments = arguments with
         {
             Nodes = 1, Data = null, Listen = null, Quiet = false,
-            Settings = [.. arguments.Settings ?? [], .. node.Settings, new(ConsoleConfig.ListenKey, console)],
+            Settings = [.. arguments.Settings ?? [], .. node.Settings, .. GetConsoleSettings(console, node)],
         };
 
         // A managed build may run as `dotnet barnabas.dll`.

@@ -49,6 +49,7 @@ internal sealed record StartArguments(
         User = User,
         Tls = Tls,
         HasConsole = true,
+        IsLocalClusterNode = IsMember,
     };
 
     /// <summary>

@@ -113,6 +113,19 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
+    [BrokerTheory(Need.Linux, Need.Root, Need.Kcat)]
+    [InlineData("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")]
+    [InlineData(
+        "KAFKA_CFG_LISTENERS=CLIENT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=CLIENT",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")]
+    public void Defaults_do_not_replace_a_SASL_listener(params string[] environment)
+    {
+        using var container = new Container([.. environment, "KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512"], EntryPoint);
+        container.WaitFor(RunningMessage);
+        Assert.NotEqual(0, container.Run(default, "kcat", "-b", "localhost:9092", "-L", "-m", "2").ExitCode);
+        container.WaitFor("before authenticating");
+    }
+
     /// <summary>
     /// Testcontainers starts the container with a command that waits for a script, and writes that script once it knows the mapped port.
     /// </summary>

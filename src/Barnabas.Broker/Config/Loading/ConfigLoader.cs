@@ -51,6 +51,7 @@ public static class ConfigLoader
             settings[key.Trim()] = new ConfigSetting(key.Trim(), value, "--config");
         }
 
+        ContainerProfile.Apply(inputs, settings);
         StartFlags.Apply(inputs, settings);
         ValidateAll(settings, new ConfigProviders(settings, inputs.Environment), diagnostics);
         KeyAliases.Apply(settings);
@@ -64,7 +65,7 @@ public static class ConfigLoader
             SingleNodeProfile.AddAll(settings);
             if (inputs.HasConsole)
             {
-                SingleNodeProfile.AddConsole(settings, usesFreePorts: inputs.Listen is "0" or [.., ':', '0']);
+                SingleNodeProfile.AddConsole(settings, inputs);
             }
         }
         else

@@ -46,6 +46,9 @@ public sealed class ConfigInputs
     /// <summary>Whether the program contains the web console, which a start without a file then enables.</summary>
     internal bool HasConsole { get; init; }
 
+    /// <summary>Whether the node belongs to a local cluster, in which the default ports of the consoles count up.</summary>
+    internal bool IsLocalClusterNode { get; init; }
+
     /// <summary>Whether <c>--strict</c> was given, which turns warnings about unknown keys into errors.</summary>
     public bool IsStrict { get; init; }
 

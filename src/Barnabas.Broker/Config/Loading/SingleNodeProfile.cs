@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Net;
+
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>
@@ -39,8 +42,20 @@ internal static class SingleNodeProfile
     }
 
     /// <summary>Adds the default address of the web console.</summary>
-    public static void AddConsole(Dictionary<string, ConfigSetting> settings, bool usesFreePorts) =>
-        Add(settings, [(ConsoleConfig.ListenKey, usesFreePorts ? "127.0.0.1:0" : ConsoleConfig.DefaultListen)]);
+    public static void AddConsole(Dictionary<string, ConfigSetting> settings, ConfigInputs inputs)
+    {
+        var address = IPEndPoint.Parse(ConsoleConfig.DefaultListen);
+        if (inputs.Listen is "0" or [.., ':', '0'])
+        {
+            address.Port = 0;
+        }
+        else if (inputs.IsLocalClusterNode && ushort.TryParse(settings["node.id"].Value, CultureInfo.InvariantCulture, out var id))
+        {
+            address.Port += id - 1;
+        }
+
+        Add(settings, [(ConsoleConfig.ListenKey, address.ToString())]);
+    }
 
     /// <summary>Adds the defaults for required keys that are still missing.</summary>
     public static void AddRequired(Dictionary<string, ConfigSetting> settings)
