@@ -83,6 +83,10 @@ internal sealed class ConsoleLineReader
             {
                 throw new InvalidDataException($"No header key separator found in pair '{Terminal.Escape(pair)}' on line number {number}");
             }
+            else if (!pair.IsEmpty)
+            {
+                headers.Add(new(Encoding.UTF8.GetString(pair), null));
+            }
 
             if (end < 0)
             {

@@ -64,7 +64,7 @@ internal static class GroupOffsetReset
                 foreach (var (partition, offset) in plan.OrderBy(pair => pair.Key))
                 {
                     table.Add(group, partition.Topic, partition.Partition, offset);
-                    exported.WriteLine($"{(groups.Count > 1 ? $"{group}," : "")}{partition.Topic},{partition.Partition},{offset}");
+                    exported.WriteLine(OffsetFile.FormatRow(arguments.GetValues("group") is [_] ? null : group, partition, offset));
                 }
             }
 
@@ -89,12 +89,11 @@ internal static class GroupOffsetReset
             using var file = InputFile.Open(arguments.GetValue("from-file")!, new InputOptions { SplitsAtCarriageReturn = true });
             var onlyGroup = arguments.GetValues("group") is [var only] ? only : null;
             var rows = await OffsetFile.ReadAsync(file, onlyGroup, cancellationToken).ConfigureAwait(false);
-            foreach (var group in groups.Where(rows.ContainsKey))
-            {
-                await OffsetFile.CheckPartitionsAsync(admin, file.Name, rows[group], cancellationToken).ConfigureAwait(false);
-            }
-
-            return rows.ToDictionary(group => group.Key, group => group.Value.ToDictionary(row => row.Key, row => row.Value.Offset));
+            var plans = groups.Distinct().Where(group => rows.ContainsKey(OffsetFile.GetKey(group)))
+                .ToDictionary(group => group, group => rows[OffsetFile.GetKey(group)]);
+            await OffsetFile.CheckPartitionsAsync(admin, file.Name, plans.Values.SelectMany(plan => plan), cancellationToken)
+                .ConfigureAwait(false);
+            return plans.ToDictionary(group => group.Key, group => group.Value.ToDictionary(row => row.Key, row => row.Value.Offset));
         }
         catch (Exception exception) when (exception is InvalidDataException or IOException)
         {

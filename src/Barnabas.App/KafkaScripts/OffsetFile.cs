@@ -8,12 +8,28 @@ using Barnabas.Client;
 namespace Barnabas.App.KafkaScripts;
 
 /// <summary>
-/// Reads the CSV file of <c>--reset-offsets --from-file</c>: <c>TOPIC,PARTITION,OFFSET</c> or <c>GROUP,TOPIC,PARTITION,OFFSET</c>, as
+/// The CSV file of <c>--reset-offsets --from-file</c>: <c>TOPIC,PARTITION,OFFSET</c> or <c>GROUP,TOPIC,PARTITION,OFFSET</c>, as
 /// <c>--export</c> or a spreadsheet saves it. Stateless.
 /// </summary>
 internal static class OffsetFile
 {
     private const string Expected = "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
+
+    /// <summary>Formats a row, without a group column if <paramref name="group"/> is null.</summary>
+    public static string FormatRow(string? group, TopicPartition partition, long offset)
+    {
+        var row = string.Create(CultureInfo.InvariantCulture, $"{partition.Topic},{partition.Partition},{offset}");
+        if (group is null)
+        {
+            return row;
+        }
+
+        var isPlain = group.Length > 0 && group.All(each => each > ' ' && !char.IsWhiteSpace(each) && each is not (',' or '"'));
+        return isPlain ? $"{group},{row}" : $"\"{group.Replace("\"", "\"\"", StringComparison.Ordinal)}\",{row}";
+    }
+
+    /// <summary>Returns the key of a group in the result of <see cref="ReadAsync"/>. A file does not preserve line endings.</summary>
+    public static string GetKey(string group) => group.ReplaceLineEndings("\n");
 
     /// <summary>Returns the offsets by group. As in Kafka's tool, the first row decides whether the rows name a group.</summary>
     /// <param name="file">The open file.</param>
@@ -33,9 +49,7 @@ internal static class OffsetFile
                 continue;
             }
 
-            // The separator is detected from the end of the line, before the offset, because a group name may contain any character.
-            separator ??= line.TrimEnd().LastIndexOfAny([',', ';', '\t', '|']) is >= 0 and var last ? line[last] : null;
-            var cells = Split(line, separator ?? ',') ?? throw file.Fail("a quote is not closed");
+            (var cells, separator) = await ReadRowAsync(file, line, separator, cancellationToken).ConfigureAwait(false);
             if (cells.Count == 0 || (hasGroups is null && IsHeader(cells)))
             {
                 continue;
@@ -48,7 +62,8 @@ internal static class OffsetFile
                 throw file.Fail($"{Expected}, in the same form on every line");
             }
 
-            var group = hasGroups.Value ? cells[0] : onlyGroup ?? throw file.Fail("the row names no group, so pass exactly one --group");
+            var group = GetKey(
+                hasGroups.Value ? cells[0] : onlyGroup ?? throw file.Fail("the row names no group, so pass exactly one --group"));
             var partition = new TopicPartition(row[0], (int)ReadNumber(file, row, 1, "partition", int.MaxValue));
             plans.TryAdd(group, []);
             plans[group][partition] = (ReadNumber(file, row, 2, "offset", long.MaxValue), file.Line);
@@ -57,10 +72,11 @@ internal static class OffsetFile
         return plans;
     }
 
-    /// <summary>Checks that the partitions of a group's rows exist.</summary>
+    /// <summary>Checks that the partitions of some rows exist.</summary>
     /// <exception cref="InvalidDataException">A partition does not exist. The message names the file and the line.</exception>
     public static async Task CheckPartitionsAsync(
-        Admin admin, string path, Dictionary<TopicPartition, (long Offset, long Line)> rows, CancellationToken cancellationToken)
+        Admin admin, string path, IEnumerable<KeyValuePair<TopicPartition, (long Offset, long Line)>> rows,
+        CancellationToken cancellationToken)
     {
         var counts = new Dictionary<string, int>();
         foreach (var ((topic, partition), (_, line)) in rows)
@@ -81,6 +97,30 @@ internal static class OffsetFile
                 throw new InvalidDataException(
                     $"{path}, line {line}: {topic} has no partition {partition}; the last is {counts[topic] - 1}");
             }
+        }
+    }
+
+    // A row continues on the next line while a quote is open.
+    private static async Task<(List<string> Cells, char? Separator)> ReadRowAsync(
+        InputFile file, string text, char? knownSeparator, CancellationToken cancellationToken)
+    {
+        var unclosed = file.Fail("a quote is not closed");
+        while (true)
+        {
+            // The separator is detected from the end of the row, before the offset, because a group name may contain any character.
+            var separator = knownSeparator
+                ?? (text.TrimEnd().LastIndexOfAny([',', ';', '\t', '|']) is >= 0 and var last ? text[last] : null);
+            if (Split(text, separator ?? ',') is { } cells)
+            {
+                return (cells, separator);
+            }
+
+            if (text.Length > short.MaxValue || await file.ReadAsync(cancellationToken).ConfigureAwait(false) is not { } next)
+            {
+                throw unclosed;
+            }
+
+            text += $"\n{Encoding.UTF8.GetString(next.Span)}";
         }
     }
 
@@ -111,12 +151,17 @@ internal static class OffsetFile
     private static List<string>? Split(string line, char separator)
     {
         var (cells, cell, isQuoted) = (new List<string>(), new StringBuilder(), false);
+
+        // The blanks around a cell are dropped, but not those within its quotes.
+        var quotedLength = -1;
         for (var i = 0; i <= line.Length; i++)
         {
             if (i == line.Length || (line[i] == separator && !isQuoted))
             {
-                cells.Add(cell.ToString().Trim());
+                var text = cell.ToString();
+                cells.Add(quotedLength < 0 ? text.Trim() : text[..Math.Max(quotedLength, text.TrimEnd().Length)]);
                 cell.Clear();
+                quotedLength = -1;
             }
             else if (line[i] == '"' && isQuoted && line.AsSpan(i).StartsWith("\"\""))
             {
@@ -125,6 +170,8 @@ internal static class OffsetFile
             else if (line[i] == '"' && (isQuoted || string.IsNullOrWhiteSpace(cell.ToString())))
             {
                 isQuoted = !isQuoted;
+                cell.Length = isQuoted ? 0 : cell.Length;
+                quotedLength = cell.Length;
             }
             else
             {

@@ -104,11 +104,13 @@ internal static class UsageErrors
                 : $"the commands are {string.Join(", ", commands)}");
     }
 
-    // The parser would accept an unknown option as a topic or file name.
+    // The parser would accept an unknown option as a topic or file name. Only a word after -- is meant as a name.
     private static string? FindUnknownOption(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
-        var values = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(token => token.Value);
+        var literals = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Select(token => token.Value).ToHashSet();
+        var values = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(token => token.Value)
+            .Where(word => !literals.Contains(word));
         if (values.Concat(parsed.UnmatchedTokens).FirstOrDefault(word => word.Length > 1 && word[0] == '-') is not { } option)
         {
             return null;
