@@ -109,7 +109,7 @@ test('the keyboard alone reaches a record from the topic list', async () => {
 
 test('a live tail keeps 1,000 rows, pauses while hidden, and then continues without a gap', async () => {
   await page.goto(`${url}/records?topic=greetings`);
-  await click('Live tail');
+  await click('Live tail', 'button');
   await see('Live. New records');
   const setHidden = (hidden) => page.evaluate((value) => {
     Object.defineProperty(document, 'hidden', { value, configurable: true });

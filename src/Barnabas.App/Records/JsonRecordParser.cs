@@ -26,7 +26,7 @@ internal static class JsonRecordParser
 {
     private const string Base64 = RecordJson.Base64;
 
-    /// <summary>Parses one object. The topic and the offset are ignored.</summary>
+    /// <summary>Parses one object. The offset is ignored.</summary>
     /// <exception cref="FormatException">The text is not a valid record.</exception>
     public static (PlainRecord Record, JsonRecordKind Kind) Parse(ReadOnlyMemory<byte> text)
     {
@@ -82,7 +82,10 @@ internal static class JsonRecordParser
                 case RecordJson.Journal when json.TryGetProperty("offset", out _):
                     throw new FormatException("this is a dump of a schedule topic, which also has the records that were already released; "
                         + "export the waiting records with 'barnabas schedule list TOPIC -o jsonl' instead");
-                case "topic" or "offset" or "tstype" or "broker":
+                case "topic":
+                    record = record with { Topic = field.Value.ToString() };
+                    break;
+                case "offset" or "tstype" or "broker":
                 case var name when isListing && ScheduledRecordJson.IsScheduleField(name):
                     break;
                 default:

@@ -24,10 +24,12 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
 
     /// <summary>Visits the records within a range, and returns the first offset of the range that was not covered.</summary>
     public long Read(FetchedBatches fetched, OffsetRange range, RecordVisitor visit) =>
-        Read(fetched.Bytes, fetched.Result.Aborted, range, visit);
+        Read(fetched.Bytes, fetched.Result.Aborted, range, visit, fetched.Isolation);
 
     /// <inheritdoc cref="Read(FetchedBatches, OffsetRange, RecordVisitor)"/>
-    public long Read(ReadOnlySpan<byte> batches, AbortedTransaction[] aborted, OffsetRange range, RecordVisitor visit)
+    public long Read(
+        ReadOnlySpan<byte> batches, AbortedTransaction[] aborted, OffsetRange range, RecordVisitor visit,
+        BatchIsolation isolation = default)
     {
         _aborted.Begin(aborted);
         var position = range.Start;
@@ -43,8 +45,10 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
             try
             {
                 Bytes += batch.Length;
-                if (!_aborted.IsAborted(header, batch) && !header.IsControl && header.NextOffset > position
-                    && ReadBatch(header, batch, range, visit) is { } stoppedAt)
+                var isAborted = _aborted.IsAborted(header, batch);
+                var unresolved = isolation == BatchIsolation.Unstable && header.IsTransactional ? RecordJson.Unresolved : null;
+                if ((!isAborted || isolation == BatchIsolation.Stable) && !header.IsControl && header.NextOffset > position
+                    && ReadBatch(header, batch, range, visit, isAborted ? RecordJson.Aborted : unresolved) is { } stoppedAt)
                 {
                     return stoppedAt;
                 }
@@ -64,7 +68,8 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
 
     /// <summary>Visits the records of one batch. Returns the offset after the record at which the visitor stopped, or null.</summary>
     /// <exception cref="MalformedException">The batch cannot be read.</exception>
-    public long? ReadBatch(in RecordBatchHeader header, ReadOnlySpan<byte> batch, OffsetRange range, RecordVisitor visit)
+    public long? ReadBatch(
+        in RecordBatchHeader header, ReadOnlySpan<byte> batch, OffsetRange range, RecordVisitor visit, string? transaction = null)
     {
         if (BatchStamp.ComputeCrc(batch) != header.Crc)
         {
@@ -89,6 +94,7 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
             {
                 Partition = range.Partition, Offset = offset, Key = record.Key, Value = record.Value, Headers = record.Headers,
                 TimestampMs = isAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta,
+                Transaction = transaction,
             }))
             {
                 return offset + 1;

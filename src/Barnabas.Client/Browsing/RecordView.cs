@@ -19,6 +19,9 @@ internal readonly ref struct RecordView
 
     public required RecordHeaderReader Headers { get; init; }
 
+    /// <inheritdoc cref="FoundRecord.Transaction"/>
+    public string? Transaction { get; init; }
+
     /// <summary>Copies the record. The key, the value and the headers together are each truncated to <paramref name="maxBytes"/>.</summary>
     public FoundRecord Copy(string topic, int maxBytes)
     {
@@ -34,7 +37,7 @@ internal readonly ref struct RecordView
         }
 
         var record = new PlainRecord(topic, Partition, Offset, TimestampMs, Truncate(Key, maxBytes), Truncate(Value, maxBytes), headers);
-        return new FoundRecord(record, Key.Length, Value.Length, Math.Min(headerBytes, maxBytes));
+        return new FoundRecord(record, Key.Length, Value.Length, Math.Min(headerBytes, maxBytes)) { Transaction = Transaction };
     }
 
     private static byte[]? Truncate(OptionalBytes bytes, int maxBytes) =>
@@ -48,6 +51,9 @@ internal readonly ref struct RecordView
 /// <param name="HeaderBytes">The approximate size of the copied headers.</param>
 internal sealed record FoundRecord(PlainRecord Record, int KeyLength, int ValueLength, long HeaderBytes)
 {
+    /// <summary><see cref="RecordJson.Aborted"/>, <see cref="RecordJson.Unresolved"/>, or null for a committed record.</summary>
+    public string? Transaction { get; init; }
+
     /// <summary>The approximate size of the copy.</summary>
     public long CopiedBytes => (Record.Key?.Length ?? 0L) + (Record.Value?.Length ?? 0) + HeaderBytes;
 }

@@ -9,9 +9,24 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Browsing;
 
+/// <summary>What the reader of fetched batches does with the records of transactions that are not committed.</summary>
+internal enum BatchIsolation
+{
+    /// <summary>It omits the records of the aborted transactions that the response lists.</summary>
+    AsFetched,
+
+    /// <summary>The batches precede the last stable offset. The reader marks the records of aborted transactions.</summary>
+    Stable,
+
+    /// <summary>The batches follow the last stable offset. The reader marks the records of all transactions as unresolved.</summary>
+    Unstable,
+}
+
 /// <summary>The complete batches of one fetch, in pooled memory. Owned by its receiver, which must dispose it once.</summary>
 internal readonly record struct FetchedBatches(BufferLease? Frame, FetchedPartitionResult Result) : IDisposable
 {
+    public BatchIsolation Isolation { get; init; }
+
     public ReadOnlySpan<byte> Bytes => Frame is null ? [] : Frame.Span.Slice(Result.RecordsPosition, Result.Length);
 
     public void Dispose() => Frame?.Release();
@@ -29,6 +44,9 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     private readonly ClientCore _client = admin.Core;
 
     public TopicInfo Topic => topic;
+
+    /// <summary>Whether a reader of uncommitted records learns which of them are aborted or unresolved.</summary>
+    public bool MarksTransactions { get; init; }
 
     /// <summary>Returns the readable offsets of those partitions whose leaders respond in time.</summary>
     /// <exception cref="BarnabasException">The topic was deleted, or the principal may not describe it.</exception>
@@ -62,22 +80,13 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     /// <exception cref="BarnabasException">The leader rejects the fetch, or does not return records in time.</exception>
     public async Task<FetchedBatches> FetchAsync(int partition, long offset, int maxBytes, CancellationToken cancellationToken)
     {
-        var request = new FetchRequest
-        {
-            MaxWaitMs = MaxWaitMs, MinBytes = 1, MaxBytes = maxBytes, IsolationLevel = (sbyte)(readsCommitted ? 1 : 0),
-            Topics =
-            [
-                new()
-                {
-                    Topic = topic.Name, TopicId = topic.Id,
-                    Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = maxBytes }],
-                },
-            ],
-        };
+        // Only a read_committed response lists the aborted transactions. It ends at the last stable offset.
+        var isolation = MarksTransactions && !readsCommitted ? BatchIsolation.Stable : BatchIsolation.AsFetched;
         for (var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken); ;)
         {
+            var request = CreateRequest([(partition, offset, maxBytes)], maxBytes, isolation);
             var call = await SendAsync(partition, request).ConfigureAwait(false);
-            var fetched = new FetchedBatches(call?.Frame, call?.Partitions.FirstOrDefault() ?? default);
+            var fetched = new FetchedBatches(call?.Frame, call?.Partitions.FirstOrDefault() ?? default) { Isolation = isolation };
             var error = call?.Failure?.Error ?? (call?.Error is not (null or ErrorCode.None) ? call.Error : fetched.Result.Error);
             if (error == ErrorCode.OffsetOutOfRange || (error == ErrorCode.None && fetched.Result.Length > 0))
             {
@@ -85,6 +94,13 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
             }
 
             fetched.Dispose();
+            if (isolation == BatchIsolation.Stable && call is not null && error == ErrorCode.None
+                && offset >= fetched.Result.LastStableOffset)
+            {
+                isolation = BatchIsolation.Unstable;
+                continue;
+            }
+
             var isFinal = error is ErrorCode.CorruptMessage || (error != ErrorCode.None && !error.IsRetriable());
             if (isFinal || deadline.RemainingMs <= RetryMs)
             {
@@ -98,6 +114,24 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
             await Task.Delay(RetryMs, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    private FetchRequest CreateRequest(
+        IEnumerable<(int Partition, long Offset, int MaxBytes)> positions, int maxBytes, BatchIsolation isolation) => new()
+    {
+        MaxWaitMs = isolation == BatchIsolation.Stable ? 0 : MaxWaitMs, MinBytes = 1, MaxBytes = maxBytes,
+        IsolationLevel = (sbyte)(readsCommitted || isolation == BatchIsolation.Stable ? 1 : 0),
+        Topics =
+        [
+            new()
+            {
+                Topic = topic.Name, TopicId = topic.Id,
+                Partitions = [.. positions.Select(each => new FetchRequest.FetchPartition
+                {
+                    Partition = each.Partition, FetchOffset = each.Offset, PartitionMaxBytes = each.MaxBytes,
+                })],
+            },
+        ],
+    };
 
     // The call is always awaited, also after a cancellation, so that its frame is released. Null means that the leader is unknown.
     private Task<FetchCall?> SendAsync(int partition, FetchRequest request)

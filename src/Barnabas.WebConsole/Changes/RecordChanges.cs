@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Browsing;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Records;
@@ -16,28 +17,26 @@ internal static class RecordChanges
 {
     private const int MaxCommandBytes = 2048;
 
-    /// <summary>
-    /// The headers in which a dead letter names its original topic: of hosted consumers, share groups, Connect and Spring.
-    /// </summary>
-    private static readonly string[] SourceTopicHeaders =
-        ["barnabas.failed.topic", "__dlq.errors.topic", "__connect.errors.topic", "kafka_dlt-original-topic"];
-
     /// <summary>The form for a record. If the URL names a stored record, the form starts as its copy.</summary>
     public static async Task<Change> ProduceAsync(Visit visit)
     {
         var topic = visit.Require("topic");
-        var original = visit.Has("offset") && visit.Form is null ? await RecordPage.ReadAsync(visit) : (PlainRecord?)null;
+        var stored = visit.Has("offset") && visit.Form is null ? await RecordPage.ReadAsync(visit) : null;
+        var original = stored?.Record;
         var parent = new Link(topic, Links.To("records", ("topic", topic)));
         return new Change("Produce", parent, $"Write on topic:{visit.Get("target")}", async () =>
         {
-            var record =
-                new PlainRecord(null, -1, -1, -1, ParseBytes(visit, "key"), ParseBytes(visit, "value"), ParseHeaders(visit.Get("headers")));
+            var record = new PlainRecord(
+                topic, visit.Has("offset") ? visit.RequireNumber("partition") : -1, -1, -1, ParseBytes(visit, "key"),
+                ParseBytes(visit, "value"), ParseHeaders(visit.Get("headers")));
             return await PlanAsync(visit, record, FormatInput(record));
         })
         {
+            Introduction = RecordPage.DescribeTransaction(stored?.Transaction),
             Fields =
             [
-                .. CreateTargetFields(topic), .. CreateFields("key", "Key", original?.Key, isNew: original is null),
+                .. CreateTargetFields(topic, isStored: visit.Has("offset")),
+                .. CreateFields("key", "Key", original?.Key, isNew: original is null),
                 .. CreateFields("value", "Value", original is { } copy ? copy.Value : [], isNew: original is null),
                 new("headers", "Headers", FieldKind.Lines)
                 {
@@ -51,22 +50,27 @@ internal static class RecordChanges
     /// <summary>The form that resends a record. Its bytes never pass through the browser, which would change line breaks.</summary>
     public static async Task<Change> ResendAsync(Visit visit)
     {
-        var record = await RecordPage.ReadAsync(visit);
+        var stored = await RecordPage.ReadAsync(visit);
+        var record = stored.Record;
         var parent = new Link($"Offset {record.Offset}", Links.Record(record.Topic!, record.Partition, record.Offset));
-        var source = record.Headers.LastOrDefault(header => SourceTopicHeaders.Contains(header.Key)).Value;
         return new Change(
             "Resend", parent, $"Write on topic:{visit.Get("target")}",
-            () => PlanAsync(visit, record, visit.Format(RecordPage.GetCommand(record))))
+            () => PlanAsync(visit, record, visit.Format(RecordPage.GetCommand(stored))))
         {
-            Introduction = "The new record has the same key, value and headers, byte for byte, and the current time.",
-            Fields = CreateTargetFields(source is null ? record.Topic! : Encoding.UTF8.GetString(source)),
+            Introduction = "The new record has the same key, value and headers, byte for byte, and the current time. "
+                + RecordPage.DescribeTransaction(stored.Transaction),
+            Fields = CreateTargetFields(RecordOrigin.Find(record)?.Topic ?? record.Topic!, isStored: true),
         };
     }
 
-    private static Field[] CreateTargetFields(string topic) =>
+    private static Field[] CreateTargetFields(string topic, bool isStored) =>
     [
         new("target", "Topic") { Value = topic, IsRequired = true, IsShort = true },
-        new("target-partition", "Partition") { IsShort = true, Placeholder = "chosen by the key" },
+        new("target-partition", "Partition")
+        {
+            IsShort = true, Placeholder = isStored ? "as before" : "chosen by the key",
+            Hint = isStored ? "In another topic, the key chooses." : null,
+        },
     ];
 
     private static Field[] CreateFields(string name, string label, byte[]? bytes, bool isNew)
@@ -167,11 +171,19 @@ internal static class RecordChanges
         FormatContent(record, RecordJson.Options) is { Length: <= MaxCommandBytes } json
         ? $"printf '%s\\n' {ShellCommand.Quote(json)}" : "cat record.jsonl";
 
+    // Clients hash keys differently, so only the previous partition keeps the order of a key and lets compaction replace its value.
+    private static int? FindPreviousPartition(PlainRecord record, TopicInfo target)
+    {
+        TopicPartition?[] places = [new(record.Topic!, record.Partition), record.Partition >= 0 ? RecordOrigin.Find(record) : null];
+        return places.FirstOrDefault(place => place?.Topic == target.Name && (uint)place.Value.Partition < target.Partitions.Count)
+            ?.Partition;
+    }
+
     // Describing the topic first keeps a misspelled name from creating a topic.
     private static async Task<ChangePlan> PlanAsync(Visit visit, PlainRecord record, string input)
     {
         var topic = await visit.RequireTopicAsync("target");
-        var partition = (int?)visit.GetNumber("target-partition", max: topic.Partitions.Count - 1);
+        var partition = (int?)visit.GetNumber("target-partition", max: topic.Partitions.Count - 1) ?? FindPreviousPartition(record, topic);
         var command = new ShellCommand("produce", topic.Name).With("--input", "jsonl").With("--partition", partition);
         return new ChangePlan($"{input} | {visit.Format(command)}", async () =>
         {

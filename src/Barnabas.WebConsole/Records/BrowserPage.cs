@@ -1,3 +1,4 @@
+using Barnabas.Client.Administering;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
@@ -19,21 +20,22 @@ internal static class BrowserPage
             new("at", "At") { Value = visit.Get("at"), IsShort = true, Placeholder = "1200, -1h" },
             new("until", "Stop at time") { Value = visit.Get("until"), IsShort = true, Placeholder = "-1h" },
             new("partition", "Partition") { Value = visit.Get("partition"), IsShort = true, Placeholder = "all" },
-            Field.Choice("count", "Limit",
+            Field.Choice("count", "Page size",
                 new[] { 20, RecordQuery.DefaultCount, 200, RecordQuery.MaxCount }.Select(count => ($"{count}", $"{count}")))
                 with { Value = visit.Get("count") ?? $"{RecordQuery.DefaultCount}" },
             new("uncommitted", "Include uncommitted and aborted records", FieldKind.Checkbox) { Value = visit.Get("uncommitted") },
         ])
         {
-            Links =
-            [
-                new(isLive ? "Stop live tail" : "Live tail", visit.Link(("live", isLive ? null : 1), ("cursor", null))),
-                new("Export JSONL", visit.LinkTo("export", ("live", null))),
-            ],
+            Buttons = [isLive ? new("Stop live tail") : new("Live tail") { Name = "live" }, new("Export JSONL") { Url = "export" }],
         };
         try
         {
             var query = new RecordQuery(visit, topic);
+            if (isLive)
+            {
+                query.RejectBounds();
+            }
+
             return await TopicPages.CreateAsync(
                 visit, topic, "records", [form, new RecordTable(visit.LinkTo(isLive ? "tail" : "search", ("live", null)), isLive)])
                 with { RefreshSeconds = 0, Command = FormatCommand(visit, query, topic.Name, isLive) };

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using Barnabas.Client.Browsing;
 using Barnabas.WebConsole.Ui;
 
 namespace Barnabas.WebConsole.Records;
@@ -24,7 +25,8 @@ internal static class PayloadText
 
         var isTruncated = bytes.Length > PreviewBytes;
         var start = bytes.AsSpan(0, Math.Min(bytes.Length, PreviewBytes));
-        return Cell.Code((DecodeText(start, isTruncated) ?? $"0x{Convert.ToHexStringLower(start)}") + (isTruncated ? "…" : ""));
+        var text = DecodeText(JsonEscapes.Normalize(start), isTruncated);
+        return Cell.Code((text ?? $"0x{Convert.ToHexStringLower(start)}") + (isTruncated ? "…" : ""));
     }
 
     /// <summary>Returns the bytes as indented JSON, as text or as a hexadecimal dump: the first form that fits.</summary>
@@ -32,7 +34,7 @@ internal static class PayloadText
     /// <param name="isTruncated">Whether the bytes are only the beginning of the stored ones.</param>
     /// <param name="view"><c>text</c> or <c>hex</c> to skip the forms before it.</param>
     public static (string Format, List<Token> Tokens) Decode(ReadOnlySpan<byte> bytes, bool isTruncated, string? view = null) =>
-        view is null && FormatJson(bytes, isTruncated) is { } json ? ("JSON", json)
+        view is null && FormatJson(JsonEscapes.Normalize(bytes), isTruncated) is { } json ? ("JSON", json)
         : view != "hex" && DecodeText(bytes, isTruncated) is { } text ? ("text", [new(null, VisibleText.Escape(text, keepsLines: true))])
         : ("binary", [new(null, FormatHex(bytes))]);
 

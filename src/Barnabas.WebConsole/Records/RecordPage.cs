@@ -1,4 +1,5 @@
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Browsing;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
@@ -15,7 +16,8 @@ internal static class RecordPage
 
     public static async Task<Page> CreateAsync(Visit visit)
     {
-        var record = await ReadAsync(visit);
+        var stored = await ReadAsync(visit);
+        var record = stored.Record;
         var (topic, name) = (record.Topic!, new TopicPartition(record.Topic!, record.Partition));
         var commits = (await visit.ReadCommitsAsync(topic))
             .SelectMany(group => group.Partitions.Where(each => each.Partition == name), (group, each) => (group.Id, each.Committed))
@@ -30,13 +32,13 @@ internal static class RecordPage
             Empty = new("info", "The record has no header."),
             Note = record.Headers.Count > MaxRows ? "The command below prints all headers." : null,
         };
+        var passed = stored.Transaction is null ? Cell.Badge("committed past it", Tone.Good) : Cell.Badge("past its offset");
+        var notice = DescribeTransaction(stored.Transaction) is { } text ? new Notice(Tone.Warning, "Not committed", text) : null;
         var groups = new Grid("Groups", ["Group", "This record", Column.Number("Committed offset")],
         [
             .. commits.Take(MaxRows).Select(Cell[] (each) =>
             [
-                Links.Group(each.Id),
-                each.Committed > record.Offset ? Cell.Badge("committed past it", Tone.Good) : Cell.Badge("not reached"),
-                Figures.Exact(each.Committed),
+                Links.Group(each.Id), each.Committed > record.Offset ? passed : Cell.Badge("not reached"), Figures.Exact(each.Committed),
             ]),
         ])
         {
@@ -45,9 +47,9 @@ internal static class RecordPage
         };
         return new Page(
             $"Offset {record.Offset} of {name}",
-            [facts, Decode(visit, "Key", record.Key), Decode(visit, "Value", record.Value), new Columns(headers, groups)])
+            [notice, facts, Decode(visit, "Key", record.Key), Decode(visit, "Value", record.Value), new Columns(headers, groups)])
         {
-            Parent = new(topic, Links.To("records", ("topic", topic))), RefreshSeconds = 0, Command = visit.Format(GetCommand(record)),
+            Parent = new(topic, Links.To("records", ("topic", topic))), RefreshSeconds = 0, Command = visit.Format(GetCommand(stored)),
             Actions =
             [
                 Link.Change("Edit and resend", Links.Record(topic, record.Partition, record.Offset, "produce")),
@@ -59,7 +61,7 @@ internal static class RecordPage
     /// <summary>Sends the bytes of a key or a value as an attachment, which a browser never interprets.</summary>
     public static async Task DownloadAsync(Visit visit)
     {
-        var (record, part) = (await ReadAsync(visit), visit.Get("part") == "key" ? "key" : "value");
+        var (record, part) = ((await ReadAsync(visit)).Record, visit.Get("part") == "key" ? "key" : "value");
         visit.Http.Response.ContentType = "application/octet-stream";
         visit.Http.Response.Headers.ContentDisposition =
             $"attachment; filename=\"{record.Topic}-{record.Partition}-{record.Offset}.{part}\"";
@@ -68,7 +70,7 @@ internal static class RecordPage
 
     /// <summary>Reads the record that the URL names, whether or not its transaction was committed.</summary>
     /// <exception cref="PageException">The record does not exist, or cannot be read.</exception>
-    public static async Task<PlainRecord> ReadAsync(Visit visit)
+    public static async Task<FoundRecord> ReadAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
 
@@ -82,13 +84,13 @@ internal static class RecordPage
 
         try
         {
-            var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.PageTimeout);
+            var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.PageTimeout) { MarksTransactions = true };
             var log = await reader.GetRangesAsync([partition], visit.CancellationToken) is [var found] ? found
                 : throw new PageException(StatusCodes.Status504GatewayTimeout, $"No leader responds for partition {partition}.");
             using var scan = new RecordScan(
                 reader, [log with { Start = Math.Max(log.Start, offset), End = Math.Min(log.End, offset + 1) }],
                 new() { MaxFieldBytes = int.MaxValue });
-            return await scan.ReadToEndAsync(visit.CancellationToken) is [var match] ? match.Record
+            return await scan.ReadToEndAsync(visit.CancellationToken) is [var match] ? match
                 : scan.Report.Problems.Count > 0 ? throw new PageException(
                     StatusCodes.Status502BadGateway, $"The record cannot be read: {scan.Report.Problems[partition]}.")
                 : throw new PageException(
@@ -103,8 +105,17 @@ internal static class RecordPage
     }
 
     /// <summary>Returns the command that prints a record.</summary>
-    public static ShellCommand GetCommand(PlainRecord record) => new ShellCommand("consume", record.Topic!)
-        .With("--partition", record.Partition).With("--from", record.Offset).With("--count", 1).With("--output", "jsonl");
+    public static ShellCommand GetCommand(FoundRecord stored) => new ShellCommand("consume", stored.Record.Topic!)
+        .With("--partition", stored.Record.Partition).With("--from", stored.Record.Offset).With("--count", 1).With("--output", "jsonl")
+        .With("-X", stored.Transaction is null ? null : "isolation.level=read_uncommitted");
+
+    /// <summary>Explains a value of <see cref="FoundRecord.Transaction"/>. Returns null for a committed record.</summary>
+    public static string? DescribeTransaction(string? transaction) => transaction switch
+    {
+        null => null,
+        RecordJson.Aborted => "The transaction of this record was aborted, so read_committed consumers never receive the record.",
+        _ => "The transaction of this record, or an earlier one, is still open. The record may yet be aborted.",
+    };
 
     private static Payload Decode(Visit visit, string title, byte[]? bytes)
     {

@@ -29,6 +29,9 @@ internal sealed class RecordQuery
         _untilMs = visit.Get("until") is { } until ? ParseTime(until) : null;
         _startNumber = From switch
         {
+            "newest" or "oldest" when visit.Has("at") =>
+                throw new ArgumentException(
+                    $"At has no meaning for the start '{From}'. Clear it, or start at an offset, a time or a group."),
             "newest" or "oldest" => null,
             "offset" or "time" or "group" when !visit.Has("at") => throw new ArgumentException($"Enter the {From} at which to start."),
             "offset" => long.TryParse(visit.Get("at"), out var offset) && offset >= 0 ? offset
@@ -37,7 +40,10 @@ internal sealed class RecordQuery
             "group" => null,
             _ => throw new ArgumentException($"'{From}' is not a starting point."),
         };
-        Reader = new TopicReader(visit.Admin, topic, readsCommitted: !visit.Has("uncommitted"), visit.Options.PageTimeout * 2);
+        Reader = new TopicReader(visit.Admin, topic, readsCommitted: !visit.Has("uncommitted"), visit.Options.PageTimeout * 2)
+        {
+            MarksTransactions = true,
+        };
     }
 
     public string From { get; }
@@ -60,6 +66,16 @@ internal sealed class RecordQuery
         RecordTime.TryParseDuration(text.Trim().TrimStart('-'), out var ageMs) ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - ageMs
         : RecordTime.TryParse(text, out var timeMs) ? timeMs
         : throw new ArgumentException($"'{text}' is not a time. Write 2026-01-31 10:00 for UTC, or -1h30m for a time before now."));
+
+    /// <summary>Rejects the parameters that a live tail cannot use.</summary>
+    /// <exception cref="ArgumentException">The query has a start or a stop.</exception>
+    public void RejectBounds()
+    {
+        if (From != Starts[0].Value || _untilMs is not null)
+        {
+            throw new ArgumentException("A live tail shows only new records. Set Start to Newest, and clear At and Stop at time.");
+        }
+    }
 
     /// <summary>Fixes the offsets to search, and returns them with the partitions whose leaders do not respond.</summary>
     public async Task<(List<OffsetRange> Ranges, List<int> Unavailable)> FindRangesAsync()

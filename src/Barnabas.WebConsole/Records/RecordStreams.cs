@@ -45,6 +45,7 @@ internal static class RecordStreams
 
     public static Task TailAsync(Visit visit) => StreamAsync(visit, isTail: true, async (query, events) =>
     {
+        query.RejectBounds();
         var positions = (string?)visit.Http.Request.Headers["Last-Event-ID"] ?? visit.Get("positions") ?? "";
         var tail = new RecordTail(query.Reader, query.Partitions, query.Filter, OffsetRange.Parse(positions));
         for (var (skipped, polls, shown) = (0L, 0, default(ScanStatus)); ; polls++)
@@ -76,14 +77,18 @@ internal static class RecordStreams
         }
     });
 
-    /// <summary>Sends the matches of a search in full, in the format of <c>barnabas consume -o jsonl</c>.</summary>
+    /// <summary>Sends all matches, oldest first, in the format of <c>barnabas consume -o jsonl</c>.</summary>
     public static Task ExportAsync(Visit visit) => visit.Visitor.Slots.RunAsync(isTail: false, async () =>
     {
         var query = new RecordQuery(visit, await visit.RequireTopicAsync());
         var (ranges, unavailable) = await query.FindRangesAsync();
         using var scan = new RecordScan(
             query.Reader, ranges,
-            query.ScanOptions with { MaxFieldBytes = int.MaxValue, MaxBytes = long.MaxValue, MaxDuration = TimeSpan.MaxValue });
+            new ScanOptions
+            {
+                Filter = query.Filter, MaxMatches = int.MaxValue, MaxFieldBytes = int.MaxValue, MaxBytes = long.MaxValue,
+                MaxDuration = TimeSpan.MaxValue,
+            });
         var (response, line) = (visit.Http.Response, new ArrayBufferWriter<byte>());
         (response.ContentType, response.Headers.ContentDisposition) =
             ("application/jsonl", $"attachment; filename=\"{query.Reader.Topic.Name}.jsonl\"");
@@ -100,7 +105,7 @@ internal static class RecordStreams
             foreach (var found in records)
             {
                 line.ResetWrittenCount();
-                RecordJson.Write(found.Record, line);
+                RecordJson.Write(found.Record, found.Transaction, line);
                 await response.Body.WriteAsync(line.WrittenMemory, visit.CancellationToken);
             }
         }
@@ -138,6 +143,7 @@ internal static class RecordStreams
             found.ValueLength < 0 ? "" : Figures.Bytes(found.ValueLength)!)
         {
             Headers = [.. record.Headers.Select(header => (header.Key, PayloadText.Preview(header.Value)))],
+            Transaction = found.Transaction,
         };
     }
 

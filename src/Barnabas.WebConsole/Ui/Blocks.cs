@@ -66,6 +66,9 @@ public sealed record RecordTable(string Url, bool IsLive) : Block;
 public sealed record RecordRow(string Url, string Time, int Partition, long Offset, Cell Key, Cell Preview, string Value, string Size)
 {
     public IReadOnlyList<(string Name, Cell Value)> Headers { get; init; } = [];
+
+    /// <summary>The state of a transaction that is not committed, or null.</summary>
+    public string? Transaction { get; init; }
 }
 
 /// <summary>The rows of one event. Immutable.</summary>

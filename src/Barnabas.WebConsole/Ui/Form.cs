@@ -34,6 +34,17 @@ public sealed record Field(string Name, string Label, FieldKind Kind = FieldKind
         new(name, label, FieldKind.Choice) { Choices = [.. choices], IsShort = true };
 }
 
+/// <summary>A further button that submits a form. Immutable.</summary>
+/// <param name="Text">The label.</param>
+public sealed record FormButton(string Text)
+{
+    /// <summary>The target, or null for that of the form.</summary>
+    public string? Url { get; init; }
+
+    /// <summary>The parameter that the button adds, or null.</summary>
+    public string? Name { get; init; }
+}
+
 /// <summary>A form.</summary>
 /// <param name="Url">The target.</param>
 /// <param name="Submit">The label of the button.</param>
@@ -52,6 +63,9 @@ public sealed record Form(string Url, string Submit, IReadOnlyList<Field> Fields
     /// <summary>The equivalent command, or null.</summary>
     public string? Command { get; init; }
 
-    /// <summary>The links next to the button.</summary>
+    /// <summary>The other actions that use the fields.</summary>
+    public IReadOnlyList<FormButton> Buttons { get; init; } = [];
+
+    /// <summary>The links next to the button, which discard the fields.</summary>
     public IReadOnlyList<Link> Links { get; init; } = [];
 }

@@ -49,7 +49,12 @@ internal sealed class ProduceCommand
 
     private readonly Option<bool> _keepPartitions = new("--keep-partitions")
     {
-        Description = "With -i jsonl, write each record to the partition that it names",
+        Description = "With -i jsonl, write each record to the partition that it names. Default: only the records of this topic",
+    };
+
+    private readonly Option<bool> _repartition = new("--repartition")
+    {
+        Description = "With -i jsonl, let the key select the partition, also for the records of this topic",
     };
 
     private readonly Option<bool> _emptyIsNull = new("--empty-is-null", "-Z")
@@ -84,7 +89,7 @@ internal sealed class ProduceCommand
         var command = new Command("produce", "Write each line of the input to a topic as a record")
         {
             self._topic, self._files, self._format, self._input, self._key, self._headers, self._partition, self._keepPartitions,
-            self._emptyIsNull, self._delimiter, self._wholeFile, self._encoding, self._compression,
+            self._repartition, self._emptyIsNull, self._delimiter, self._wholeFile, self._encoding, self._compression,
         };
         ConnectionOptions.Shared.AddTo(command, ClientKinds.Producer);
         command.SetCheckedAction(self.RunAsync);
@@ -110,11 +115,13 @@ internal sealed class ProduceCommand
     {
         var (topic, template) = (parsed.GetValue(_topic)!, ReadTemplate(parsed));
         RejectConflicts(parsed, template);
-        var (input, complete) = (ReadInputOptions(parsed), CreateCompleter(parsed));
+        var input = ReadInputOptions(parsed);
+        KeyValuePair<string, byte[]?>[] headers = [.. (parsed.GetValue(_headers) ?? []).Select(ParseHeader)];
         var paths = parsed.GetValue(_files) is { Length: > 0 } named ? named : ["-"];
         Array.ForEach(paths, InputFile.CheckExists);
         var options = await ReadProducerOptionsAsync(parsed, cancellationToken).ConfigureAwait(false);
-        var isNew = await IsMissingAsync(parsed, topic, cancellationToken).ConfigureAwait(false);
+        var partitionCount = await CountPartitionsAsync(parsed, topic, cancellationToken).ConfigureAwait(false);
+        var complete = CreateCompleter(parsed, headers, partitionCount ?? 0);
         input = WithLineLimit(input, options);
         var json = new JsonRecordReader(input.MaxLineBytes);
         ParseRecord parse = parsed.Has(_input) ? json.ReadAsync
@@ -131,7 +138,7 @@ internal sealed class ProduceCommand
             producer, async (file, token) => await parse(file, token).ConfigureAwait(false) is { } record ? complete(record, file) : null)
         {
             IsTransactional = options.TransactionalId is not null,
-            OnFirstWritten = !isNew ? null : () =>
+            OnFirstWritten = partitionCount is not null ? null : () =>
                 ErrorOutput.Report($"topic '{topic}' did not exist; the broker created it with its defaults"),
         };
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
@@ -155,6 +162,9 @@ internal sealed class ProduceCommand
         parsed.RejectTogether(_input, _wholeFile);
         parsed.RejectTogether(_delimiter, _wholeFile);
         parsed.RejectTogether(_partition, _keepPartitions);
+        parsed.RejectTogether(_partition, _repartition);
+        parsed.RejectTogether(_keepPartitions, _repartition);
+        parsed.RejectTogether(_format, _repartition);
         foreach (var (option, field) in new (Option, char)[] { (_key, 'k'), (_partition, 'p') })
         {
             if (parsed.Has(option) && template?.Has(field) == true)
@@ -204,32 +214,36 @@ internal sealed class ProduceCommand
         return options;
     }
 
-    private static async Task<bool> IsMissingAsync(ParseResult parsed, string topic, CancellationToken cancellationToken)
+    /// <summary>Returns null if the topic does not exist.</summary>
+    private static async Task<int?> CountPartitionsAsync(ParseResult parsed, string topic, CancellationToken cancellationToken)
     {
         var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
         try
         {
-            await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false);
-            return false;
+            return (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
         }
         catch (AdminException exception) when (exception.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.LeaderNotAvailable)
         {
-            return exception.Error == ErrorCode.UnknownTopicOrPartition;
+            return exception.Error == ErrorCode.UnknownTopicOrPartition ? null : 0;
         }
     }
 
     /// <summary>Returns a function that applies the key, partition and header options to a record.</summary>
-    private Func<PlainRecord, InputFile, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(ParseResult parsed)
+    private Func<PlainRecord, InputFile, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(
+        ParseResult parsed, KeyValuePair<string, byte[]?>[] headers, int partitionCount)
     {
         var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));
         var (key, needsPartition) =
             (parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null, parsed.GetValue(_keepPartitions));
         var keepsPartition = needsPartition || !parsed.Has(_input);
-        KeyValuePair<string, byte[]?>[] headers = [.. (parsed.GetValue(_headers) ?? []).Select(ParseHeader)];
+
+        // Clients hash keys differently, so a record that returns to its topic keeps the order of its key only in its own partition.
+        var keepsOwnPartition = partition is null && !parsed.GetValue(_repartition);
+        bool IsOwn(PlainRecord record) => keepsOwnPartition && record.Topic == topic && record.Partition < partitionCount;
         return (record, file) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
         {
-            Partition = keepsPartition && record.Partition >= 0 ? record.Partition
+            Partition = (keepsPartition || IsOwn(record)) && record.Partition >= 0 ? record.Partition
                 : needsPartition ? throw file.Fail("the record has no partition number, which --keep-partitions needs") : partition,
             Timestamp = record.TimestampMs >= 0 ? DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs) : null,
             Headers = record.Headers.Count == 0 ? headers : [.. record.Headers, .. headers],

@@ -140,7 +140,7 @@ internal abstract record FilterNode
             var subject = Subject.Evaluate(record);
             return subject.IsMissing ? subject : FilterValue.From(Initial switch
             {
-                'c' => subject.Bytes.IndexOf(Text) >= 0,
+                'c' => JsonEscapes.Contains(subject.Bytes, Text),
                 's' => subject.Bytes.StartsWith(Text),
                 _ => subject.Bytes.EndsWith(Text),
             });

@@ -53,10 +53,10 @@ internal sealed partial class RecordFilter
 
     private bool ContainsText(in RecordView record)
     {
-        var isFound = record.Value.Span.IndexOf(_text) >= 0 || record.Key.Span.IndexOf(_text) >= 0;
+        var isFound = JsonEscapes.Contains(record.Value.Span, _text) || JsonEscapes.Contains(record.Key.Span, _text);
         for (var headers = record.Headers; !isFound && headers.TryRead(out var name, out var value);)
         {
-            isFound = name.IndexOf(_text) >= 0 || value.Span.IndexOf(_text) >= 0;
+            isFound = name.IndexOf(_text) >= 0 || JsonEscapes.Contains(value.Span, _text);
         }
 
         return isFound;
