@@ -129,7 +129,7 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
             switch (route)
             {
                 case Route.Data data:
-                    await data.SendAsync(visit);
+                    await _signIn.WatchAsync(visit, data.SendAsync);
                     break;
                 case Route.View { GetCommand: { } getCommand } when WantsJson(http.Request):
                     var json = await options.Commands.GetJsonAsync(

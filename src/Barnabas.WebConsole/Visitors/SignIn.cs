@@ -3,7 +3,6 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.WebConsole.Hosting;
 using Barnabas.WebConsole.Ui;
@@ -33,13 +32,35 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     /// <exception cref="PageException">The cluster rejects the credentials of a header.</exception>
     public async Task<Visitor?> FindVisitorAsync(HttpContext http, bool isActive)
     {
-        var visitor = options.Mechanisms.Count == 0 ? visitors.GetShared() : FindByCookie(http) ?? await FindByHeaderAsync(http);
+        var visitor = options.Mechanisms.Count == 0 ? visitors.GetShared()
+            : await VerifyAsync(FindByCookie(http)) ?? await FindByHeaderAsync(http);
         if (isActive)
         {
             visitor?.MarkActive();
         }
 
         return visitor;
+    }
+
+    /// <summary>Sends a stream or a download, and ends it if the cluster no longer accepts the visitor's credentials.</summary>
+    public async Task WatchAsync(Visit visit, Func<Visit, Task> send)
+    {
+        using var timer = new PeriodicTimer(Visitor.VerificationInterval, options.Time);
+        var sending = send(visit);
+        try
+        {
+            while (await Task.WhenAny(sending, timer.WaitForNextTickAsync().AsTask()) != sending
+                && await VerifyAsync(visit.Visitor) is not null)
+            {
+            }
+        }
+        catch (PageException)
+        {
+            // Credentials that cannot be verified do not keep a stream open. A browser reconnects.
+            visit.Http.Abort();
+        }
+
+        await sending;
     }
 
     /// <summary>Serves the form, signs in, or signs out.</summary>
@@ -117,7 +138,7 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
         var header = acceptsTokens && (string?)http.Request.Headers["X-Forwarded-Access-Token"] is { } forwarded
             ? $"Bearer {forwarded}" : http.Request.Headers.Authorization.ToString();
         var (secret, decoded) = ($"header {header}", new byte[header.Length]);
-        return visitors.Find(secret) ?? header.Split(' ', 2) switch
+        return await VerifyAsync(visitors.Find(secret)) ?? header.Split(' ', 2) switch
         {
             ["Bearer", var token] when acceptsTokens => visitors.Add(secret, await AuthenticateAsync(
                 http, GetTokenSubject(token), token, [SaslMechanism.OAuthBearer], hasCookie: false)),
@@ -167,16 +188,26 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
 
     private static async Task<bool> IsAcceptedAsync(Visitor visitor)
     {
+        var isAccepted = false;
         try
         {
-            await visitor.Admin.Calls.GetBrokerIdsAsync(visitor.Admin.Calls.Begin(CancellationToken.None));
-            return true;
+            return isAccepted = await visitor.VerifyAsync();
         }
-        catch (BarnabasException error)
+        finally
         {
-            await visitor.DisposeAsync();
-            return error.Error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedSaslMechanism ? false
-                : throw new PageException(StatusCodes.Status502BadGateway, $"The cluster cannot be reached: {error.Message}");
+            await (isAccepted ? default : visitor.DisposeAsync());
         }
+    }
+
+    /// <summary>Returns the visitor if the cluster still accepts its credentials, and otherwise signs it out.</summary>
+    private async Task<Visitor?> VerifyAsync(Visitor? visitor)
+    {
+        if (visitor is null || await visitor.VerifyAsync())
+        {
+            return visitor;
+        }
+
+        visitors.Remove(each => each == visitor);
+        return null;
     }
 }

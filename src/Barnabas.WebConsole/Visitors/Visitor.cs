@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Client;
 
 namespace Barnabas.WebConsole.Visitors;
@@ -5,6 +6,9 @@ namespace Barnabas.WebConsole.Visitors;
 /// <summary>A principal that uses the console, with its own clients and cached results. Thread-safe.</summary>
 internal sealed class Visitor : IAsyncDisposable
 {
+    /// <summary>The time after which the credentials are presented to the cluster again.</summary>
+    public static readonly TimeSpan VerificationInterval = TimeSpan.FromSeconds(25);
+
     private static readonly TimeSpan ConnectionIdleTime = TimeSpan.FromSeconds(60);
 
     private readonly ConsoleOptions _options;
@@ -12,7 +16,8 @@ internal sealed class Visitor : IAsyncDisposable
     private readonly CancellationTokenSource _ended = new();
     private readonly Lock _lock = new();
     private Admin? _operator;
-    private long _lastActiveTimestamp;
+    private Task<bool>? _verification;
+    private long _lastActiveTimestamp, _verificationTimestamp;
 
     /// <summary>Creates the clients, which connect on first use.</summary>
     /// <param name="options">The settings of the console.</param>
@@ -72,6 +77,31 @@ internal sealed class Visitor : IAsyncDisposable
 
     public void MarkRejected() => IsRejected = _authenticate is not null;
 
+    /// <summary>
+    /// Returns whether the cluster has recently accepted the credentials. A broker authenticates a connection only once, so a changed
+    /// password or a removed user shows only on a new connection.
+    /// </summary>
+    /// <exception cref="PageException">The cluster cannot be reached.</exception>
+    public Task<bool> VerifyAsync()
+    {
+        if (_authenticate is null)
+        {
+            return Task.FromResult(true);
+        }
+
+        lock (_lock)
+        {
+            if (_verification is null or { IsFaulted: true }
+                || (_verification.IsCompleted && _options.Time.GetElapsedTime(_verificationTimestamp) >= VerificationInterval))
+            {
+                _verificationTimestamp = _options.Time.GetTimestamp();
+                _verification = Task.Run(AuthenticateAsync);
+            }
+
+            return _verification;
+        }
+    }
+
     /// <summary>Configures a client to act as this visitor.</summary>
     public void Configure(ClientOptions client)
     {
@@ -103,6 +133,25 @@ internal sealed class Visitor : IAsyncDisposable
 
         await Admin.DisposeAsync();
         await (created?.DisposeAsync() ?? default);
+    }
+
+    private async Task<bool> AuthenticateAsync()
+    {
+        await using var probe = CreateAdmin();
+        try
+        {
+            await probe.Calls.GetBrokerIdsAsync(probe.Calls.Begin(CancellationToken.None));
+            return true;
+        }
+        catch (BarnabasException error) when (error.Error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedSaslMechanism)
+        {
+            MarkRejected();
+            return false;
+        }
+        catch (BarnabasException error)
+        {
+            throw new PageException(StatusCodes.Status502BadGateway, $"The cluster cannot be reached: {error.Message}");
+        }
     }
 
     private Admin CreateAdmin()

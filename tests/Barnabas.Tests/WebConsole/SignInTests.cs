@@ -186,4 +186,40 @@ public sealed class SignInTests : IAsyncLifetime
         await _console.Admin.Users.SetPasswordAsync("admin", "scram");
         Assert.Contains("lock yourself out", (await _browser.SignInAsync("admin", "scram", "remove-user?user=admin")).Text);
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Changed_password_ends_a_sign_in_and_its_streams_within_a_minute(bool usesHeader)
+    {
+        var topic = await _console.CreateTopicAsync();
+        await _console.Admin.Users.SetPasswordAsync("admin", "first");
+        if (usesHeader)
+        {
+            _browser.Http.DefaultRequestHeaders.Add("Authorization", $"Basic {Convert.ToBase64String("admin:first"u8)}");
+        }
+        else
+        {
+            await _browser.SignInAsync("admin", "first");
+        }
+
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(HttpStatusCode.OK, (await _browser.GetAsync($"export?topic={topic}")).Status);
+        await _console.Admin.Users.SetPasswordAsync("admin", "second");
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(HttpStatusCode.Unauthorized, (await _browser.GetAsync($"export?topic={topic}")).Status);
+
+        using var second = _console.CreateBrowser();
+        await second.SignInAsync("admin", "second");
+        var tail = second.FollowAsync($"tail?topic={topic}").GetAsyncEnumerator();
+        Assert.True(await tail.MoveNextAsync());
+        await _console.Admin.Users.RemoveAsync("admin");
+        _time.Advance(TimeSpan.FromMinutes(1));
+        await Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            while (await tail.MoveNextAsync())
+            {
+            }
+        });
+    }
 }
