@@ -1,4 +1,5 @@
 using Barnabas.App.Commands.Cluster;
+using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
@@ -88,13 +89,14 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
         }
 
         var brokers = cluster.Cluster.Brokers.Where(broker => ids.Contains(broker.Id) && !broker.IsFenced)
-            .Select(broker => new PlannedBroker(broker.Id, arguments.Has("disable-rack-aware") ? null : broker.Rack)).ToList();
+            .Select(broker => new PlannedBroker(
+                broker.Id, arguments.Has("disable-rack-aware") ? null : broker.Rack, cluster.GetOpenDirs(broker.Id).Count > 0)).ToList();
         var partitions = cluster.Partitions.Keys.Where(name => topics.Contains(name.Topic)).Order()
             .Select(name => (Name: name, Replicas: cluster.GetTargetReplicas(name)))
             .Select(each => new PlannedPartition(each.Name, each.Replicas, each.Replicas.Count, cluster.Replicas.GetSizeBytes(each.Name)))
             .ToList();
         var planner = new ReplicaPlanner(brokers, BalanceGoal.EvenCounts);
-        var problems = MoveChecks.CheckBrokers(cluster, ids).Concat(MoveChecks.CheckPlacement(planner, brokers, partitions));
+        var problems = MoveChecks.CheckBrokers(cluster, ids).Concat(MoveChecks.CheckPlacement(cluster, planner, brokers, partitions));
         if (problems.FirstOrDefault() is { } problem)
         {
             throw new ArgumentException(problem.Replace("--ignore-racks", "--disable-rack-aware", StringComparison.Ordinal));
@@ -121,6 +123,12 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
         output.WriteLine(problem is not null ? throw new ArgumentException(problem)
             : $"Current partition replica assignment\n\n{FormatCurrent(cluster, plan.Select(each => each.Partition))}\n");
         output.WriteLine($"Save this to use as the --{FileOption} option during rollback");
+        var moves = plan.Select(each => new PartitionMove(each.Partition, cluster.GetTargetReplicas(each.Partition), each.Replicas, 0));
+        foreach (var change in arguments.Has("disallow-replication-factor-change") ? [] : MoveChecks.DescribeFactorChanges(moves))
+        {
+            ErrorOutput.Report(change);
+        }
+
         await _throttles.SetAsync(cluster, plan, rate, dirRate).ConfigureAwait(false);
 
         // The assignment for a rollback is written before anything moves.

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 
@@ -114,7 +115,8 @@ internal static class TopicsTool
     private static async Task AlterAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
         var partitions = arguments.GetNumber("partitions")!.Value;
-        foreach (var topic in await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false))
+        var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        foreach (var topic in ExcludeInternal(topics, arguments, InternalTopicGuard.CheckNewPartitions))
         {
             await admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).ConfigureAwait(false);
         }
@@ -122,10 +124,23 @@ internal static class TopicsTool
 
     private static async Task DeleteAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
-        if (await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false) is { Count: > 0 } topics)
+        var found = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        if (ExcludeInternal(found, arguments, InternalTopicGuard.CheckDeletion) is { Count: > 0 } topics)
         {
             await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], cancellationToken).ConfigureAwait(false);
         }
+    }
+
+    // A pattern such as .* is meant for the topics of applications, so only an internal topic's own name is an error.
+    private static List<TopicInfo> ExcludeInternal(IReadOnlyList<TopicInfo> topics, ToolOptions arguments, Action<string> reject)
+    {
+        reject(arguments.GetRequired("topic"));
+        foreach (var topic in topics.Where(topic => topic.IsInternal))
+        {
+            ErrorOutput.Report($"skipped the internal topic {topic.Name}");
+        }
+
+        return [.. topics.Where(topic => !topic.IsInternal)];
     }
 
     private static async Task DescribeAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
@@ -133,6 +148,7 @@ internal static class TopicsTool
         var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         var reassignments =
             (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
+        topics = [.. topics.Select(topic => topic.WithReassignments(reassignments))];
         var settings = topics.Select(topic => admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken)).ToList();
         await Task.WhenAll(settings).ConfigureAwait(false);
         var filters = PartitionFilters.Where(arguments.Has).ToList();
@@ -141,11 +157,7 @@ internal static class TopicsTool
             var changed = configs.Where(config => config.Source != ConfigSource.Default).ToList();
             if (filters.Count == 0 && (changed.Count > 0 || !arguments.Has("topics-with-overrides")))
             {
-                var first = topic.Partitions.FirstOrDefault();
-                var replicas = first is null ? 0
-                    : first.Replicas.Count - (reassignments.TryGetValue(new TopicPartition(topic.Name, first.Partition), out var move)
-                        ? move.Adding.Count
-                        : 0);
+                var replicas = topic.Partitions is [var first, ..] ? first.ReplicationFactor : 0;
                 output.WriteLine(
                     $"Topic: {topic.Name}\tTopicId: {topic.Id}\tPartitionCount: {topic.Partitions.Count}\tReplicationFactor: {replicas}\t"
                     + $"Configs: {string.Join(',', changed.Select(config => $"{config.Name}={config.Value}"))}");
@@ -170,7 +182,7 @@ internal static class TopicsTool
 
     private static bool MatchesFilter(string filter, PartitionInfo partition, int minIsr) => filter switch
     {
-        "under-replicated-partitions" => partition.Isr.Count < partition.Replicas.Count,
+        "under-replicated-partitions" => partition.IsUnderReplicated,
         "unavailable-partitions" => partition.Leader is null,
         "under-min-isr-partitions" => partition.Isr.Count < minIsr,
         "at-min-isr-partitions" => partition.Isr.Count == minIsr,

@@ -255,7 +255,7 @@ public sealed class BrokerNode : IAsyncDisposable
     {
         var driver = core.Metadata.Driver;
         return core.Failure is not null ? "the broker has failed and is exiting"
-            : driver.Status.LeaderId < 0 ? "there is no active controller"
+            : driver.Status.ActiveControllerId < 0 ? "there is no active controller"
             : _options.Config.HasBroker && !driver.Publisher.Image.IsActive(_options.Config.NodeId) ? "the broker is fenced"
             : null;
     }

@@ -22,6 +22,12 @@ public sealed record QuorumStatus(
     public bool IsLeader { get; init; }
 
     /// <summary>
+    /// The node ID of the active controller, or -1. In contrast, <see cref="LeaderId"/> keeps naming the epoch's leader after that node has
+    /// failed or has lost its majority.
+    /// </summary>
+    public int ActiveControllerId { get; init; } = -1;
+
+    /// <summary>
     /// Returns the error for a request that is addressed to the leader of this epoch, or NONE if this node is that leader.
     /// </summary>
     public ErrorCode CheckLeader(int epoch) =>
@@ -36,6 +42,6 @@ public sealed record QuorumStatus(
     internal static QuorumStatus From(RaftNode raft, long nowMs) => new(
         raft.Role, raft.State.LeaderId, raft.State.Epoch, raft.ReportedHighWatermark, raft.EndOffset, raft.KRaftVersion, raft.Voters, nowMs)
     {
-        IsLeader = raft.IsLeader,
+        IsLeader = raft.IsLeader, ActiveControllerId = raft.HasLiveLeader ? raft.State.LeaderId : -1,
     };
 }

@@ -49,9 +49,14 @@ public sealed class ConfigAdmin
         validateOnly, cancel);
 
     /// <summary>Applies one operation to each of the given keys.</summary>
+    /// <param name="resource">The resource.</param>
+    /// <param name="changes">The operations.</param>
+    /// <param name="validateOnly">True to let the controller validate the change only.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <param name="isDown">True for a broker that is down, whose change another broker forwards. Apache Kafka rejects that.</param>
     internal async Task AlterAsync(
         ConfigResource resource, IEnumerable<(string Key, ConfigOperation Operation, string? Value)> changes, bool validateOnly,
-        CancellationToken cancel)
+        CancellationToken cancel, bool isDown = false)
     {
         var request = new IncrementalAlterConfigsRequest
         {
@@ -69,7 +74,7 @@ public sealed class ConfigAdmin
             ],
         };
         await _calls.SendAsync<IncrementalAlterConfigsResponse>(
-            GetTarget(resource, RequestTarget.AnyWithoutHedging), request, $"{resource}",
+            isDown ? RequestTarget.AnyWithoutHedging : GetTarget(resource, RequestTarget.AnyWithoutHedging), request, $"{resource}",
             response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage),
             _calls.Begin(cancel))
             .ConfigureAwait(false);

@@ -63,6 +63,21 @@ public sealed class QuorumAdmin
             .ConfigureAwait(false);
     }
 
+    /// <summary>Describes the quorum, or returns null if no active controller responds in time.</summary>
+    /// <exception cref="BarnabasException">The cluster denies the request, or does not use KRaft.</exception>
+    internal async Task<QuorumInfo?> FindAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken);
+            return ToInfo(await QuorumRequests.DescribeAsync(_calls, deadline).ConfigureAwait(false));
+        }
+        catch (BarnabasException error) when (error.IsRetriable)
+        {
+            return null;
+        }
+    }
+
     internal static QuorumInfo ToInfo(DescribeQuorumResponse response)
     {
         var quorum = QuorumRequests.GetPartition(response);

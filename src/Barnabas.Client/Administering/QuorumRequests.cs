@@ -7,14 +7,21 @@ namespace Barnabas.Client.Administering;
 /// <summary>Sends DescribeQuorum for the metadata partition. Stateless.</summary>
 internal static class QuorumRequests
 {
+    public static DescribeQuorumRequest CreateRequest() =>
+        new() { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }] };
+
     public static async Task<DescribeQuorumResponse> DescribeAsync(AdminCalls calls, Deadline deadline)
     {
-        var request = new DescribeQuorumRequest
+        try
         {
-            Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }],
-        };
-        return await calls.SendAsync<DescribeQuorumResponse>(RequestTarget.Any, request, "quorum", GetError, deadline)
-            .ConfigureAwait(false);
+            return await calls.SendAsync<DescribeQuorumResponse>(RequestTarget.Any, CreateRequest(), "quorum", GetError, deadline)
+                .ConfigureAwait(false);
+        }
+        catch (BarnabasException error) when (error.Error == ErrorCode.NotLeaderOrFollower)
+        {
+            throw new BarnabasException(
+                error.Error, $"there is no active controller: start the controllers that are down ({error.Message})", error);
+        }
     }
 
     public static DescribeQuorumResponse.PartitionData GetPartition(DescribeQuorumResponse response) =>

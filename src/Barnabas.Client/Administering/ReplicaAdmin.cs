@@ -8,6 +8,8 @@ namespace Barnabas.Client.Administering;
 /// <summary>Manages reassignments, leader elections and log directories. Immutable.</summary>
 public sealed class ReplicaAdmin
 {
+    private static readonly TimeSpan MarkTimeout = TimeSpan.FromSeconds(5);
+
     private readonly AdminCalls _calls;
 
     internal ReplicaAdmin(AdminCalls calls) => _calls = calls;
@@ -117,6 +119,36 @@ public sealed class ReplicaAdmin
 
         failures.ThrowIfAny();
     }
+
+    /// <summary>
+    /// Returns topics with the replicas that reassignments are adding, so that these do not count as under-replication. The topics are
+    /// unchanged if the controller does not list the reassignments.
+    /// </summary>
+    internal async Task<IReadOnlyList<TopicInfo>> MarkAddingAsync(IReadOnlyList<TopicInfo> topics, CancellationToken cancellationToken)
+    {
+        if (!topics.Any(topic => topic.Partitions.Any(partition => partition.IsUnderReplicated)))
+        {
+            return topics;
+        }
+
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(MarkTimeout);
+        try
+        {
+            var running = (await ListReassignmentsAsync(timeout.Token).ConfigureAwait(false)).ToDictionary(each => each.Partition);
+            return [.. topics.Select(topic => topic.WithReassignments(running))];
+        }
+        catch (Exception error) when (error is BarnabasException or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return topics;
+        }
+    }
+
+    /// <summary>Starts moves between log directories, with one request for each target directory.</summary>
+    internal Task MoveToLogDirsAsync(IEnumerable<(TopicPartition Partition, int Broker, string Path)> moves, CancellationToken cancel) =>
+        Task.WhenAll(moves.GroupBy(move => (move.Broker, move.Path), move => move.Partition)
+            .Select(target => MoveToLogDirAsync(target.Key.Broker, target.Key.Path, [.. target], cancel)));
 
     /// <summary>Lists the log directories of some brokers, with the replicas of some partitions, or of all for null.</summary>
     internal Task<IReadOnlyList<LogDirInfo>> ListLogDirsAsync(

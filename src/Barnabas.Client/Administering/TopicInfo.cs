@@ -13,6 +13,13 @@ public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyL
     /// <summary>Returns the partitions that have a leader. Requests for the other partitions would fail.</summary>
     internal TopicPartition[] GetPartitionsWithLeader() =>
         [.. Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(Name, partition.Partition))];
+
+    /// <summary>Returns the topic with the <see cref="PartitionInfo.Adding"/> replicas of its partitions.</summary>
+    internal TopicInfo WithReassignments(IReadOnlyDictionary<TopicPartition, Reassignment> running) => running.Count == 0 ? this : this with
+    {
+        Partitions = [.. Partitions.Select(each => running.TryGetValue(new(Name, each.Partition), out var move)
+            ? each with { Adding = [.. move.Adding.Intersect(each.Replicas)] } : each)],
+    };
 }
 
 /// <summary>A description of a partition.</summary>
@@ -27,6 +34,14 @@ public sealed record PartitionInfo(
 {
     /// <summary>The broker IDs of the in-sync replicas (ISR).</summary>
     public IReadOnlyList<int> Isr { get; init; } = InSync;
+
+    /// <summary>The replicas that a reassignment is adding. Metadata does not distinguish them, so they are empty by default.</summary>
+    internal IReadOnlyList<int> Adding { get; init; } = [];
+
+    /// <summary>The number of replicas, without those that a reassignment is adding.</summary>
+    internal int ReplicationFactor => Replicas.Count - Adding.Count;
+
+    internal bool IsUnderReplicated => Isr.Count < ReplicationFactor;
 
     /// <summary>The former name of <see cref="Isr"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

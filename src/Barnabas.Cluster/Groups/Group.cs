@@ -28,6 +28,9 @@ internal abstract class Group(string id)
     /// <summary>Whether a member may be subscribed to the topic, so that its offsets are in use.</summary>
     public abstract bool Subscribes(string topic);
 
+    /// <summary>The topics that the members are known to consume with committed offsets.</summary>
+    public virtual IEnumerable<string> ConsumedTopics => [];
+
     /// <summary>Adds the tombstones that delete the group. The caller deletes its offsets.</summary>
     public abstract void AddTombstones(Decision<GroupRecord> decision);
 

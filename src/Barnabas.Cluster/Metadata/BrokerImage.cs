@@ -49,7 +49,7 @@ public sealed record BrokerImage
     /// <summary>The log directories that accept no new replicas.</summary>
     public ImmutableArray<Uuid> CordonedDirectories { get; init; } = [];
 
-    /// <summary>Whether all log directories are cordoned, so that only manual assignments place replicas here.</summary>
+    /// <summary>Whether all log directories are cordoned, so that the broker accepts no new replica.</summary>
     public bool IsFullyCordoned
     {
         get

@@ -73,6 +73,9 @@ public sealed class RaftNode
     /// <summary>The role's name, for DescribeQuorum, metrics and logs.</summary>
     public string Role => _role.Name;
 
+    /// <summary>Whether this node leads, or the leader responds to its fetches.</summary>
+    public bool HasLiveLeader => _role.HasLiveLeader;
+
     /// <summary>Whether this node may append.</summary>
     public bool IsLeader => _role is LeaderRole;
 

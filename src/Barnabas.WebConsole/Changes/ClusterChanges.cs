@@ -1,5 +1,6 @@
 using Barnabas.Base.Text;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Reassigning;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
@@ -52,8 +53,9 @@ internal static class ClusterChanges
                     return new($"Cancelled {Plural.Format(running.Moves.Count, "move")}");
                 })
                 {
-                    Warning = "The partitions return to their previous replicas, and the throttles are removed. "
-                        + "What was copied is discarded.",
+                    Warning = "The partitions return to their previous replicas, and the throttles of these moves are removed. "
+                        + "What was copied is discarded."
+                        + string.Concat(MoveRunner.DescribeKeptRates(running).Select(note => $" Note that {note}.")),
                     Details = CreateDetails(
                         ["Partition", "Returns to", "Instead of"], running.Moves,
                         move => [$"{move.Partition}", string.Join(", ", move.From), string.Join(", ", move.To)]),

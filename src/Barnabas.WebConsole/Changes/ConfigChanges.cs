@@ -32,6 +32,7 @@ internal static class ConfigChanges
             var isGlobal = visit.Has("all") && resource.Kind == ConfigKind.Broker;
             var (target, name) = isGlobal ? (ConfigResource.AllBrokers, "all") : (resource, resource.Name);
             var changes = new Dictionary<string, string?> { [key] = visit.Has("unset") ? null : visit.Get("value")?.Trim() ?? "" };
+            InternalTopicGuard.CheckConfig(target, changes);
             await visit.Visitor.Operator.Configs.SetAsync(target, changes, validateOnly: true, visit.CancellationToken);
             var command = changes[key] is { } value
                 ? new ShellCommand("config set", kind, name, $"{key}={value}")

@@ -1,3 +1,4 @@
+using Barnabas.Client.Administering;
 using Barnabas.Client.Scheduling;
 using Barnabas.Protocol.Schedules;
 using Barnabas.WebConsole.Pages;

@@ -30,6 +30,7 @@ internal static class TopicChanges
     public static async Task<Change> AddPartitionsAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
+        InternalTopicGuard.CheckNewPartitions(topic.Name);
         return new Change("Add partitions", GetParent(topic), $"Alter on topic:{topic.Name}", () =>
         {
             var count = (int)(visit.GetNumber("total", min: topic.Partitions.Count + 1)
@@ -55,6 +56,7 @@ internal static class TopicChanges
     public static async Task<Change> PurgeAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
+        InternalTopicGuard.CheckRecordDeletion(topic.Name);
         return new Change("Delete records", GetParent(topic), $"Delete on topic:{topic.Name}", async () =>
         {
             // Records that arrive after the review are not deleted.
@@ -81,6 +83,7 @@ internal static class TopicChanges
     public static async Task<Change> DeleteAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
+        InternalTopicGuard.CheckDeletion(topic.Name);
         var plan = new ChangePlan(visit.Format(new ShellCommand("topic delete", topic.Name).WithFlag("--execute")), async () =>
         {
             RejectIfRecreated(visit, topic);

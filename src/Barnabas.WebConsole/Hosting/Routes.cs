@@ -1,3 +1,4 @@
+using Barnabas.Client.Administering;
 using Barnabas.WebConsole.Changes;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Records;

@@ -18,13 +18,17 @@ internal static class ClusterPages
         var quorumTask = visit.ReadQuorumAsync();
         var cluster = await ReadSnapshotAsync(visit, Task.FromResult<IReadOnlyList<Reassignment>?>([]));
         var (_, quorum, nodes) = ClusterOverview.Create(cluster, await quorumTask);
-        var partitions = cluster.Partitions.Values.ToList();
+        var partitions = (await visit.MarkAddingAsync(cluster.Topics)).SelectMany(topic => topic.Partitions).ToList();
+
+        // Only an active controller records failures, so without one the brokers keep reporting the last healthy state.
+        var isCurrent = quorum is not null || visit.WasDenied;
+        var up = nodes.Count(node => node.Load is not null && FormatState(node).Tone != Tone.Danger);
         var tiles = new Tiles(
-            new("Brokers up", $"{cluster.LiveBrokers.Count} of {cluster.BrokerIds.Count}"),
+            new("Brokers up", $"{up} of {cluster.BrokerIds.Count}"),
             new("Active controller", quorum?.Leader is { } leader ? $"Node {leader}" : null),
             new("Partitions", Figures.Count(partitions.Count), $"{Figures.Count(partitions.Sum(each => each.Replicas.Count))} replicas"),
-            new("Under-replicated", Figures.Count(partitions.Count(each => each.Isr.Count < each.Replicas.Count))),
-            new("Offline", Figures.Count(partitions.Count(each => each.Leader is null))));
+            new("Under-replicated", Figures.Count(isCurrent ? partitions.Count(each => each.IsUnderReplicated) : null)),
+            new("Offline", Figures.Count(isCurrent ? partitions.Count(each => each.Leader is null) : null)));
         var listing = new Listing<NodeOverview>(
             visit, "nodes", nodes.OrderBy(node => node.Rack, StringComparer.Ordinal), node => $"{node.Id} {node.Rack} {node.Address}",
             new("Node", node => (node.Load is null ? $"Controller {node.Id}" : Links.Broker(node.Id)) with { Detail = node.Address },
@@ -51,7 +55,7 @@ internal static class ClusterPages
             (node.State == "unreachable" && cluster.LogDirs.Count == 0 && !visit.IsWaiting ? "up" : node.State) switch
         {
             "up" => Cell.Badge("up", Tone.Good),
-            "cordoned" => Cell.Badge("cordoned", Tone.Warning),
+            "cordoned" or "disk offline" => Cell.Badge(node.State, Tone.Warning),
             var other => Cell.Badge(other, Tone.Danger),
         };
     }

@@ -1,4 +1,5 @@
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Administering.Statistics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
@@ -11,6 +12,8 @@ namespace Barnabas.WebConsole.Pages;
 internal static class ClusterReads
 {
     public const string DescribeCluster = "Describe on the cluster";
+
+    private static readonly Subject Reassignments = new("the reassignments", DescribeCluster);
 
     public static Task<ClusterInfo> RequireBrokersAsync(this Visit visit) =>
         visit.RequireAsync(new("the brokers", DescribeCluster), visit.Admin.Cluster.DescribeBrokersAsync);
@@ -33,11 +36,49 @@ internal static class ClusterReads
         return visit.RequireAsync(new($"the group {id}", $"Describe on group:{id}"), token => visit.Admin.Groups.DescribeAsync(id, token));
     }
 
-    public static Task<QuorumInfo?> ReadQuorumAsync(this Visit visit) =>
-        visit.ReadAsync(new("the controller quorum", DescribeCluster), visit.Visitor.Operator.Quorum.DescribeAsync);
+    /// <summary>The time to wait for an active controller, so that its absence is reported while the page still waits.</summary>
+    public static TimeSpan GetElectionTimeout(this Visit visit) =>
+        TimeSpan.FromTicks(Math.Min(visit.PartialTime.Ticks, QuorumDiagnosis.DefaultTimeout.Ticks));
+
+    /// <summary>Returns the quorum, or null and a notice.</summary>
+    public static async Task<QuorumInfo?> ReadQuorumAsync(this Visit visit)
+    {
+        var timeout = visit.GetElectionTimeout();
+        var found = await visit.ReadAsync(
+            new("the controller quorum", DescribeCluster),
+            async token => new[] { await visit.Visitor.Operator.Quorum.FindAsync(timeout, token) });
+        if (found is [null])
+        {
+            visit.Report(new Notice(Tone.Danger, "The controller quorum does not respond", QuorumDiagnosis.NoController));
+        }
+
+        return found?[0];
+    }
+
+    /// <summary>Marks the replicas that reassignments are adding, unless the controller is too slow for the page.</summary>
+    public static async Task<IReadOnlyList<TopicInfo>> MarkAddingAsync(this Visit visit, IReadOnlyList<TopicInfo> topics)
+    {
+        if (!topics.Any(topic => topic.Partitions.Any(partition => partition.IsUnderReplicated)))
+        {
+            return topics;
+        }
+
+        try
+        {
+            var running = await visit.Visitor.Cache.GetAsync(
+                Reassignments.Name, TimeSpan.Zero, () => visit.Visitor.Operator.Replicas.ListReassignmentsAsync(visit.Visitor.Ended),
+                visit.PartialTime, visit.CancellationToken);
+            var byPartition = running.ToDictionary(each => each.Partition);
+            return [.. topics.Select(topic => topic.WithReassignments(byPartition))];
+        }
+        catch (Exception error) when (error is TimeoutException or Client.BarnabasException)
+        {
+            return topics;
+        }
+    }
 
     public static Task<IReadOnlyList<Reassignment>?> ReadReassignmentsAsync(this Visit visit) =>
-        visit.ReadAsync(new("the reassignments", DescribeCluster), visit.Visitor.Operator.Replicas.ListReassignmentsAsync);
+        visit.ReadAsync(Reassignments, visit.Visitor.Operator.Replicas.ListReassignmentsAsync);
 
     /// <summary>Returns the log directories of the brokers that respond. Without the permission, there are none.</summary>
     public static Task<List<LogDirInfo>> ReadLogDirsAsync(this Visit visit) => visit.ReadFromBrokersAsync(
@@ -83,15 +124,17 @@ internal static class ClusterReads
             visit.WasDenied = true;
         }
 
-        visit.ReportMissing(coverage is null || coverage.IsUnsupported || coverage.IsDenied ? [] : coverage.Missing);
+        visit.ReportMissing(coverage is null || coverage.IsUnsupported ? []
+            : coverage.Missing.Where(node => node.Reason != UnknownReason.NoPermission));
         return result;
     }
 
     /// <summary>Returns the exact lag of some groups, and names the brokers that do not respond.</summary>
     public static async Task<IReadOnlyDictionary<string, GroupBacklog>> ReadBacklogsAsync(
-        this Visit visit, IReadOnlyCollection<string> groups)
+        this Visit visit, IReadOnlyCollection<string> groups, IReadOnlyCollection<string>? assignedTopics = null)
     {
-        var backlogs = await visit.Admin.Statistics.GetBacklogsAsync(groups, visit.RemainingTime, visit.CancellationToken);
+        var backlogs = await visit.Admin.Statistics.GetBacklogsAsync(
+            groups, assignedTopics ?? [], visit.RemainingTime, visit.CancellationToken);
         visit.ReportMissing(backlogs.Missing);
         return backlogs.Groups;
     }
@@ -122,10 +165,14 @@ internal static class ClusterReads
     {
         foreach (var node in nodes)
         {
-            visit.Report(node.Reason == UnknownReason.NotSupported
-                ? new Notice(Tone.Neutral, $"Broker {node.NodeId} provides no statistics", "The figures omit it.")
-                : new Notice(
-                    Tone.Warning, $"Broker {node.NodeId} does not respond", "The figures that depend on it are unknown or omit it."));
+            visit.Report(node.Reason switch
+            {
+                UnknownReason.NotSupported => new(Tone.Neutral, $"Broker {node.NodeId} provides no statistics", "The figures omit it."),
+                UnknownReason.NoResponse => new(
+                    Tone.Warning, $"Broker {node.NodeId} does not respond", "The figures that depend on it are unknown or omit it."),
+                UnknownReason.NoPermission => new(Tone.Neutral, $"Broker {node.NodeId} denies a request", node.Message),
+                _ => new(Tone.Warning, $"Broker {node.NodeId} returns an error", node.Message),
+            });
         }
     }
 }

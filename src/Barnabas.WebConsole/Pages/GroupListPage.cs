@@ -29,7 +29,8 @@ internal static class GroupListPage
             new(Column.Number("Behind"), group => lags[group.Id].Time, samples is null ? null : group => Find(group)?.Seconds));
         foreach (var sample in listing.Items.Select(Find).Where(sample => sample is { Records: not null, Seconds: not null }))
         {
-            lags[sample!.Id] = Format([.. sample.Topics.Select(each => each.Topic)], sample.Records, sample.Seconds, sample.HasExpired);
+            lags[sample!.Id] = Format(
+                [.. sample.Topics.Select(each => each.Topic)], sample.Records, sample.Seconds, sample.HasExpired, sample.Uncommitted);
         }
 
         var shares = listing.Items.Where(group => group.Kind == GroupKind.Share)
@@ -47,7 +48,7 @@ internal static class GroupListPage
         {
             lags[id] = exact is { Partitions.Count: 0, Unknown: UnknownReason.None } ? new(Cell.None, Cell.None, Cell.None)
                 : Format([.. exact.Partitions.Select(each => each.Partition.Topic).Distinct()], exact.Records, exact.Seconds,
-                    exact.HasExpired);
+                    exact.HasExpired, exact.Uncommitted.Count);
         }
 
         var empty = new EmptyState("groups", "There is no group that you may describe. A consumer creates its group when it joins:")
@@ -59,8 +60,9 @@ internal static class GroupListPage
         GroupLagSummary? Find(GroupSummary group) => samples?.GetValueOrDefault(group.Id);
     }
 
-    private static Lag Format(List<string> topics, long? records, double? seconds, bool hasExpired) => new(
-        topics.Count == 0 ? Cell.Unknown : Figures.List(topics), StateCells.Lag(records, hasExpired), StateCells.LagTime(records, seconds));
+    private static Lag Format(List<string> topics, long? records, double? seconds, bool hasExpired, int uncommitted) => new(
+        topics.Count == 0 ? Cell.Unknown : Figures.List(topics), StateCells.Lag(records, hasExpired, uncommitted),
+        StateCells.LagTime(records, seconds));
 
     private sealed record Lag(Cell Topics, Cell Records, Cell Time);
 }

@@ -14,10 +14,11 @@ internal static class GroupPage
     public static async Task<Page> CreateAsync(Visit visit)
     {
         var id = visit.Require("group");
-        var (groupTask, charts, backlogs) =
-            (visit.RequireGroupAsync(), HistoryCharts.DrawGroupAsync(visit, id), visit.ReadBacklogsAsync([id]));
-        await Task.WhenAll(groupTask, charts, backlogs);
-        var group = groupTask.Result;
+        var charts = HistoryCharts.DrawGroupAsync(visit, id);
+        var group = await visit.RequireGroupAsync();
+        var backlogs = visit.ReadBacklogsAsync(
+            [id], [.. group.Members.SelectMany(each => each.Partitions).Select(each => each.Topic).Distinct()]);
+        await Task.WhenAll(charts, backlogs);
         var blocks = group.Kind == GroupKind.Share
             ? await ShareGroupPage.CreateBlocksAsync(visit, group)
             : CreateBlocks(visit, group, backlogs.Result[id], charts.Result);
@@ -36,10 +37,10 @@ internal static class GroupPage
 
     private static Block?[] CreateBlocks(Visit visit, GroupInfo group, GroupBacklog backlog, Block? charts)
     {
-        var hasOffsets = backlog.Partitions.Count > 0 || backlog.Unknown != UnknownReason.None;
+        var hasOffsets = backlog.Partitions.Count + backlog.Uncommitted.Count > 0 || backlog.Unknown != UnknownReason.None;
         var tiles = new Tiles(
             new("Lag", hasOffsets
-                ? StateCells.Lag(backlog.Records, hasExpired: false)
+                ? StateCells.Lag(backlog.Records, hasExpired: false, backlog.Uncommitted.Count)
                 : Cell.None, hasOffsets ? "unread records" : "no committed offset"),
             new("Behind", hasOffsets ? StateCells.LagTime(backlog.Records, backlog.Seconds) : Cell.None, "age of the oldest unread record"),
             new("Members", Figures.Count(group.Members.Count)),
@@ -63,8 +64,9 @@ internal static class GroupPage
         var owners = group.Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
             .ToLookup(each => each.partition, each => each.member);
         var lags = backlog.Partitions.ToDictionary(each => each.Partition);
+        var uncommitted = backlog.Uncommitted.ToHashSet();
         return new Listing<TopicPartition>(
-            visit, "partitions", lags.Keys.Union(owners.Select(each => each.Key)).Order(), each => $"{each}",
+            visit, "partitions", lags.Keys.Union(owners.Select(each => each.Key)).Union(uncommitted).Order(), each => $"{each}",
             new("Topic", each => Links.Topic(each.Topic), each => each.Topic),
             new(Column.Number("Partition"), each => $"{each.Partition}", each => each.Partition),
             new("Client", each => owners.Contains(each)
@@ -73,7 +75,9 @@ internal static class GroupPage
             new(Column.Number("Committed"), each => Format(each, lag => Cell.Link(Figures.Exact(lag.Committed)!, Links.To(
                 "records", ("topic", each.Topic), ("partition", each.Partition), ("from", "offset"), ("at", lag.Committed))))),
             new(Column.Number("End offset"), each => Format(each, lag => Figures.Exact(lag.End))),
-            new(Column.Number("Lag"), each => Format(each, lag => StateCells.Lag(lag.Records, lag.ExpiredOffsets > 0)),
+            new(Column.Number("Lag"),
+                each => uncommitted.Contains(each) ? Cell.Unknown
+                    : Format(each, lag => StateCells.Lag(lag.Records, lag.ExpiredOffsets > 0)),
                 each => lags.GetValueOrDefault(each)?.Records),
             new(Column.Number("Behind"), each => Format(each, lag => StateCells.LagTime(lag.Records, lag.Seconds)),
                 each => lags.GetValueOrDefault(each)?.Seconds))

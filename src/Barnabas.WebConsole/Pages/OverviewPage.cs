@@ -14,15 +14,21 @@ internal static class OverviewPage
 
     public static async Task<Page> CreateAsync(Visit visit)
     {
-        var health = visit.ReadAsync(new("the health checks", ClusterReads.DescribeCluster, MaxAgeSeconds: 5), async token =>
-            await new ClusterDiagnosis(visit.Visitor.Operator) { ChecksWorkloads = false }.RunAsync(token).ToListAsync(token));
+        var diagnosis = new ClusterDiagnosis(visit.Visitor.Operator)
+        {
+            ChecksWorkloads = false, ElectionTimeout = visit.GetElectionTimeout(),
+        };
+        var health = visit.ReadAsync(
+            new("the health checks", ClusterReads.DescribeCluster, MaxAgeSeconds: 5),
+            async token => await diagnosis.RunAsync(token).ToListAsync(token));
         var (history, summary, dirs) = (HistoryCharts.ReadClusterAsync(visit), visit.ReadSummaryAsync(), visit.ReadLogDirsAsync());
         var (cluster, topics) = (visit.RequireBrokersAsync(), visit.RequireTopicsAsync());
         await Task.WhenAll(health, history, summary, dirs, cluster, topics);
         var visible = topics.Result.Where(topic => !topic.IsInternal).ToList();
         return new Page("Overview",
         [
-            DescribeHealth(health.Result, cluster.Result), CreateTiles(cluster.Result, visible, summary.Result, dirs.Result),
+            DescribeHealth(health.Result, cluster.Result),
+            CreateTiles(cluster.Result, health.Result, visible, summary.Result, dirs.Result),
             visible.Count > 0
                 ? null
                 : new EmptyState("topics", "There is no topic yet that you may see. This command writes a first record:")
@@ -38,34 +44,47 @@ internal static class OverviewPage
         };
     }
 
-    private static Notice? DescribeHealth(List<Finding>? findings, ClusterInfo cluster)
+    private static Notice DescribeHealth(List<Finding>? findings, ClusterInfo cluster)
     {
-        var problems = findings?.Where(finding => finding.IsProblem).Select(finding => finding.Message).ToList();
-        return problems is null ? null
-            : problems.Count == 0 ? new Notice(
-                Tone.Good, "The cluster is healthy",
-                $"{(cluster.Brokers.Count == 1 ? "Its broker is" : $"All {cluster.Brokers.Count} brokers are")} up, "
-                    + $"and every replica is in sync.")
-            : new Notice(Tone.Warning, $"The checks found {Plural.Format(problems.Count, "problem")}")
-            {
-                Items = [.. problems.Take(MaxRows), .. problems.Count > MaxRows ? ["'barnabas doctor' lists the others."] : (string[])[]],
-            };
+        const string UnknownTitle = "The health of the cluster is unknown";
+        if (findings is null)
+        {
+            return new Notice(Tone.Neutral, UnknownTitle, "The checks have not completed.");
+        }
+
+        var problems = findings.Where(finding => finding.IsProblem).OrderBy(finding => (!finding.IsOutage, finding.IsUnknown)).ToList();
+        if (problems.Count == 0)
+        {
+            var brokers = cluster.Brokers.Count == 1 ? "Its broker is" : $"All {cluster.Brokers.Count} brokers are";
+            return new Notice(Tone.Good, "The cluster is healthy", $"{brokers} up, and every replica is in sync.");
+        }
+
+        var count = problems.Count(finding => !finding.IsUnknown);
+        var notice = count == 0 ? new Notice(Tone.Neutral, UnknownTitle)
+            : new Notice(problems[0].IsOutage ? Tone.Danger : Tone.Warning, $"The checks found {Plural.Format(count, "problem")}");
+        string[] others = problems.Count > MaxRows ? ["'barnabas doctor' lists the others."] : [];
+        return notice with { Items = [.. problems.Take(MaxRows).Select(finding => finding.Message), .. others] };
     }
 
-    private static Tiles CreateTiles(ClusterInfo cluster, List<TopicInfo> topics, ClusterSummary? summary, List<LogDirInfo> dirs)
+    private static Tiles CreateTiles(
+        ClusterInfo cluster, List<Finding>? findings, List<TopicInfo> topics, ClusterSummary? summary, List<LogDirInfo> dirs)
     {
+        // Only an active controller fences a broker, so the metadata counts as up a broker that has just failed or that has no controller.
         var live = cluster.Brokers.Count(broker => !broker.IsFenced);
+        var isCurrent = findings?.Exists(each => each is { IsOutage: true, About: QuorumDiagnosis.About or "addresses" }) == false;
         var rates = summary?.Topics.Values.ToList();
-        var hasAllDirs = dirs.DistinctBy(dir => dir.Broker).Count() == live;
+        var hasAllRates = summary?.NodesWithRates.Count >= live;
+        var hasAllDirs = dirs.DistinctBy(dir => dir.Broker).Count() == cluster.Brokers.Count;
         Tile[] traffic = rates is null ? [] :
         [
-            new("Produced", Figures.ByteRate(rates.Sum(each => each.BytesIn)),
-                $"{Figures.Compact(rates.Sum(each => each.RecordsIn))} records/s"),
-            new("Consumed", Figures.ByteRate(rates.Sum(each => each.BytesOut)), Plural.Format(summary!.Groups.Count, "group")),
+            new("Produced", Figures.ByteRate(hasAllRates ? rates.Sum(each => each.BytesIn) : null),
+                hasAllRates ? $"{Figures.Compact(rates.Sum(each => each.RecordsIn))} records/s" : null),
+            new("Consumed", Figures.ByteRate(hasAllRates ? rates.Sum(each => each.BytesOut) : null),
+                Plural.Format(summary!.Groups.Count, "group")),
         ];
         return new Tiles(
         [
-            new("Brokers", new Cell($"{live} of {cluster.Brokers.Count}") { Url = "cluster" }, "up"),
+            new("Brokers", new Cell(isCurrent ? $"{live} of {cluster.Brokers.Count}" : "unknown") { Url = "cluster" }, "up"),
             new("Topics", new Cell(Figures.Count(topics.Count)!) { Url = "topics" },
                 Plural.Format(topics.Sum(topic => topic.Partitions.Count), "partition")),
             .. traffic,
@@ -77,10 +96,11 @@ internal static class OverviewPage
     private static Grid ListLaggingGroups(ClusterSummary summary) => new(
         "Groups furthest behind", ["Group", "Trend", Column.Number("Lag"), Column.Number("Behind")],
         [
-            .. summary.Groups.Values.Where(group => group.Records > 0).OrderByDescending(group => group.Seconds).Take(MaxRows)
+            .. summary.Groups.Values.Where(group => group.Records > 0 || group.Uncommitted > 0)
+                .OrderByDescending(group => group.Seconds).Take(MaxRows)
                 .Select(Cell[] (group) =>
                 [
-                    Links.Group(group.Id), StateCells.Trend(group), StateCells.Lag(group.Records, group.HasExpired),
+                    Links.Group(group.Id), StateCells.Trend(group), StateCells.Lag(group.Records, group.HasExpired, group.Uncommitted),
                     StateCells.LagTime(group.Records, group.Seconds),
                 ]),
         ])

@@ -16,10 +16,16 @@ internal static class ShareGroupPage
         new($"the offsets of group {id}", $"Describe on group:{id}"), token => visit.Admin.ShareGroups.GetOffsetsAsync(id, token));
 
     /// <summary>Formats the total lag of the partitions in which the group has acknowledged a record.</summary>
-    public static Cell FormatLag(IReadOnlyDictionary<TopicPartition, ShareGroupOffset>? offsets) =>
-        offsets is null ? Cell.Unknown
-        : offsets.Values.Any(each => each.Lag is not null) ? StateCells.Lag(offsets.Values.Sum(each => each.Lag), hasExpired: false)
-        : Cell.None;
+    public static Cell FormatLag(IReadOnlyDictionary<TopicPartition, ShareGroupOffset>? offsets)
+    {
+        if (offsets is null)
+        {
+            return Cell.Unknown;
+        }
+
+        var omitted = offsets.Values.Count(each => each.Lag is null);
+        return omitted < offsets.Count ? StateCells.Lag(offsets.Values.Sum(each => each.Lag), hasExpired: false, omitted) : Cell.None;
+    }
 
     public static async Task<Block?[]> CreateBlocksAsync(Visit visit, GroupInfo group)
     {

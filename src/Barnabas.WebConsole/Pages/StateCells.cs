@@ -14,7 +14,7 @@ internal static class StateCells
         : Cell.Badge("in sync", Tone.Good);
 
     public static int CountUnhealthy(IReadOnlyList<PartitionInfo> partitions) =>
-        partitions.Count(each => each.Leader is null || each.Isr.Count < each.Replicas.Count);
+        partitions.Count(each => each.Leader is null || each.IsUnderReplicated);
 
     public static Cell Group(GroupState state) => Cell.Badge($"{state}", state switch
     {
@@ -26,10 +26,28 @@ internal static class StateCells
     /// <summary>Formats a lag in records.</summary>
     /// <param name="records">The lag, or null if it is unknown.</param>
     /// <param name="hasExpired">Whether retention has deleted records that the group had not read.</param>
-    public static Cell Lag(long? records, bool hasExpired) => (records == 0 ? Cell.Muted("caught up") : Figures.Count(records)) with
+    /// <param name="uncommitted">The number of partitions that the lag omits, because they have no committed offset.</param>
+    public static Cell Lag(long? records, bool hasExpired, int uncommitted = 0)
     {
-        Detail = hasExpired ? "records expired unread" : null,
-    };
+        var expired = hasExpired ? "records expired unread" : null;
+        if (uncommitted == 0)
+        {
+            return (records == 0 ? Cell.Muted("caught up") : Figures.Count(records)) with { Detail = expired };
+        }
+
+        var omitted = $"no committed offset in {Plural.Format(uncommitted, "partition")}";
+        Cell total = records > 0 ? $"at least {Figures.Count(records)}" : null;
+        return total with { Detail = expired is null ? omitted : $"{expired}; {omitted}" };
+    }
+
+    /// <summary>Formats the replication factor of a topic, as a range if its partitions differ.</summary>
+    public static Cell ReplicationFactor(IReadOnlyList<PartitionInfo> partitions) =>
+        partitions.Select(each => each.ReplicationFactor).Distinct().Order().ToList() switch
+        {
+            [] => Cell.Unknown,
+            [var only] => $"{only}",
+            var factors => Cell.Badge($"{factors[0]} to {factors[^1]}", Tone.Warning),
+        };
 
     /// <summary>Formats the age of the oldest unread record.</summary>
     public static Cell LagTime(long? records, double? seconds) => records == 0 ? Cell.None : Figures.Duration(seconds);

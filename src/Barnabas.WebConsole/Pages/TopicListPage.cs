@@ -15,14 +15,14 @@ internal static class TopicListPage
         await Task.WhenAll(topicsTask, summaryTask, dirsTask, marksTask);
         var (summary, sizes) = (summaryTask.Result, new PartitionSizes(dirsTask.Result));
         var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
-        var topics = topicsTask.Result.Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
+        var topics = (await visit.MarkAddingAsync(topicsTask.Result)).Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
         var listing = new Listing<TopicInfo>(
             visit, "topics", topics, topic => topic.Name,
             new("Topic", topic => Links.Topic(topic.Name) with { Detail = marksTask.Result.GetValueOrDefault(topic.Name) },
                 topic => topic.Name),
             new("ISR", topic => StateCells.Replication(topic.Partitions), topic => -StateCells.CountUnhealthy(topic.Partitions)),
             new(Column.Number("Partitions"), topic => Figures.Count(topic.Partitions.Count), topic => topic.Partitions.Count),
-            new(Column.Number("Replicas"), topic => Figures.Count(CountReplicas(topic)), topic => CountReplicas(topic)),
+            new(Column.Number("Replicas"), topic => StateCells.ReplicationFactor(topic.Partitions), topic => CountReplicas(topic)),
             new(Column.Number("Size"), topic => Figures.Bytes(sizes.Find(topic)), topic => sizes.Find(topic)),
             summary is null ? null
                 : new(Column.Number("Records"), topic => Figures.Rate(GetRates(topic)?.RecordsIn), topic => GetRates(topic)?.RecordsIn),
@@ -54,8 +54,9 @@ internal static class TopicListPage
             : summary!.Coverage.IsComplete ? Cell.None : Cell.Unknown;
 
         Cell FormatLag(TopicInfo topic) => !lags.Contains(topic.Name) ? FormatGroups(topic) : StateCells.Lag(
-            lags[topic.Name].All(lag => lag.Records is not null) ? lags[topic.Name].Max(lag => lag.Records) : null, hasExpired: false);
+            lags[topic.Name].All(lag => lag.Records is not null) ? lags[topic.Name].Max(lag => lag.Records) : null, hasExpired: false,
+            lags[topic.Name].Max(lag => lag.Uncommitted));
     }
 
-    private static int? CountReplicas(TopicInfo topic) => topic.Partitions.Max(partition => (int?)partition.Replicas.Count);
+    private static int? CountReplicas(TopicInfo topic) => topic.Partitions.Max(partition => (int?)partition.ReplicationFactor);
 }

@@ -19,7 +19,8 @@ internal static class TopicPages
         Visit visit, TopicInfo topic, string tab, IReadOnlyList<Block?> blocks, params Link[] actions)
     {
         var mark = (await MirrorsPage.ReadMarksAsync(visit, [topic])).GetValueOrDefault(topic.Name);
-        Cell[] badges = [StateCells.Replication(topic.Partitions), Cell.Muted(Plural.Format(topic.Partitions.Count, "partition"))];
+        var partitions = (await visit.MarkAddingAsync([topic]))[0].Partitions;
+        Cell[] badges = [StateCells.Replication(partitions), Cell.Muted(Plural.Format(topic.Partitions.Count, "partition"))];
         return new Page(topic.Name, blocks)
         {
             Parent = new("Topics", "topics"), Badges = mark is null ? badges : [Cell.Badge(mark, Tone.Accent), .. badges],
@@ -33,6 +34,7 @@ internal static class TopicPages
     public static async Task<Page> CreatePartitionsAsync(Visit visit)
     {
         var topic = await visit.RequireTopicAsync();
+        topic = (await visit.MarkAddingAsync([topic]))[0];
         var (charts, dirs) = (HistoryCharts.DrawTopicAsync(visit, topic.Name), visit.ReadLogDirsAsync());
         var logs = (await new TopicReader(visit.Admin, topic, readsCommitted: false, visit.RemainingTime).GetRangesAsync(
             [.. topic.GetPartitionsWithLeader().Select(each => each.Partition)],
@@ -46,7 +48,7 @@ internal static class TopicPages
             new("Leader", each => each.Leader is { } id ? Links.Broker(id) : Cell.Badge("offline", Tone.Danger), each => each.Leader),
             new("Replicas", each => string.Join(", ", each.Replicas)),
             new("ISR", each =>
-                new Cell(string.Join(", ", each.Isr)) { Tone = each.Isr.Count < each.Replicas.Count ? Tone.Warning : Tone.None },
+                new Cell(string.Join(", ", each.Isr)) { Tone = each.IsUnderReplicated ? Tone.Warning : Tone.None },
                 each => each.Isr.Count),
             new(Column.Number("Start offset"), each => Figures.Exact(FindLog(each)?.Start)),
             new(Column.Number("End offset"), each => Figures.Exact(FindLog(each)?.End), each => FindLog(each)?.End),
@@ -56,7 +58,7 @@ internal static class TopicPages
             new("Size", Figures.Bytes(sizes.Find(topic)), "of one replica of each partition"),
             new("Offsets", Figures.Count(logs.Count == topic.Partitions.Count ? logs.Values.Sum(log => log.Length) : null), "in the log"),
             new("Partitions", Figures.Count(topic.Partitions.Count)),
-            new("Replication factor", Figures.Count(topic.Partitions.Max(each => (int?)each.Replicas.Count))));
+            new("Replication factor", StateCells.ReplicationFactor(topic.Partitions)));
         return await CreateAsync(
             visit, topic, "topic", [tiles, await charts, listing.ToGrid(new("topics", "The topic has no partition yet."))],
             Link.Change("Add partitions", Links.To("add-partitions", ("topic", topic.Name))),
@@ -76,11 +78,15 @@ internal static class TopicPages
             new("Group", Links.Group, id => id),
             new(Column.Number("Partitions"),
                 id => Figures.Count(backlogs[id].Unknown == UnknownReason.None ? backlogs[id].Partitions.Count : null)),
-            new(Column.Number("Lag"), id => StateCells.Lag(backlogs[id].Records, backlogs[id].HasExpired)),
+            new(Column.Number("Lag"), id => StateCells.Lag(backlogs[id].Records, backlogs[id].HasExpired, backlogs[id].Uncommitted.Count)),
             new(Column.Number("Behind"), id => StateCells.LagTime(backlogs[id].Records, backlogs[id].Seconds)));
         foreach (var (id, backlog) in await visit.ReadBacklogsAsync(listing.Items))
         {
-            backlogs[id] = backlog with { Partitions = [.. backlog.Partitions.Where(each => each.Partition.Topic == topic.Name)] };
+            backlogs[id] = backlog with
+            {
+                Partitions = [.. backlog.Partitions.Where(each => each.Partition.Topic == topic.Name)],
+                Uncommitted = [.. backlog.Uncommitted.Where(each => each.Topic == topic.Name)],
+            };
         }
 
         return await CreateAsync(visit, topic, "topic-groups",

@@ -47,12 +47,16 @@ public sealed record Chart(
     /// <summary>The size of the coordinate system of the paths.</summary>
     public const int Width = 1000, Height = 200;
 
+    /// <summary>The step of the samples that brokers always take.</summary>
+    private const int SampleMs = 10_000;
+
     /// <summary>Whether no line has a point.</summary>
     public bool IsEmpty => Lines.All(line => line.Line.Length == 0);
 
     /// <summary>Draws series in which NaN is a gap.</summary>
     internal static Chart Create(string title, TimeGrid grid, ChartUnit unit, params (string Name, double[] Values)[] series)
     {
+        series = [.. series.Select(each => (each.Name, Smooth(each.Values, SampleMs / grid.StepMs)))];
         var top = RoundUp(series.SelectMany(each => each.Values).Where(double.IsFinite).DefaultIfEmpty().Max(), unit.Step);
         var span = (long)grid.StepMs * (grid.Count - 1);
         var format = span > 86_400_000 ? "MMM d" : span > 1_800_000 ? "HH:mm" : "HH:mm:ss";
@@ -71,13 +75,20 @@ public sealed record Chart(
             ],
             grid.GetTimeMs(0), grid.StepMs);
 
-        // Before a page was open, one-second points repeat each ten-second sample. Drawing them all would show stairs.
-        bool IsBetweenSamples(int index) => grid.GetTimeMs(index) % 10_000 != 0;
+        bool IsBetweenSamples(int index) => grid.GetTimeMs(index) % SampleMs != 0;
     }
 
     /// <summary>Returns the path of a trend without axes, or null if it has fewer than two points.</summary>
     internal static string? DrawSparkline(IReadOnlyList<double> values) =>
         values.Count(double.IsFinite) < 2 ? null : Draw(values, Math.Max(values.Where(double.IsFinite).Max(), 1), isArea: false);
+
+    // Brokers take one-second samples only while a page is open, and older points repeat a ten-second sample. The mean over the last ten
+    // seconds gives both parts the same resolution, and still moves every second.
+    private static double[] Smooth(double[] values, int count) => count <= 1 ? values :
+    [
+        .. values.Select((value, i) =>
+            double.IsFinite(value) ? values[Math.Max(i + 1 - count, 0)..(i + 1)].Where(double.IsFinite).Average() : value),
+    ];
 
     private static double RoundUp(double value, int step)
     {
@@ -92,13 +103,13 @@ public sealed record Chart(
             magnitude * new[] { 1.2, 1.6, 2, 3, 4, 6, 8, 10.0 }.FirstOrDefault(factor => factor * magnitude >= value, 10), unit * step);
     }
 
-    private static string Draw(IReadOnlyList<double> values, double top, bool isArea, Func<int, bool>? mayRepeat = null)
+    private static string Draw(IReadOnlyList<double> values, double top, bool isArea, Func<int, bool>? maySkip = null)
     {
         var path = new StringBuilder();
         for (var i = 0; i < values.Count; i++)
         {
-            var isInside = i > 0 && i + 1 < values.Count && double.IsFinite(values[i - 1]);
-            if (!double.IsFinite(values[i]) || (isInside && values[i] == values[i + 1] && mayRepeat?.Invoke(i) == true))
+            var isInside = i > 0 && i + 1 < values.Count && double.IsFinite(values[i - 1]) && double.IsFinite(values[i + 1]);
+            if (!double.IsFinite(values[i]) || (isInside && maySkip?.Invoke(i) == true))
             {
                 continue;
             }

@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Text;
+using Barnabas.Client.Administering;
 
 namespace Barnabas.WebConsole.Ui;
 
@@ -19,7 +19,8 @@ internal static class VisibleText
         var escaped = new StringBuilder(text.Length);
         foreach (var rune in text.EnumerateRunes())
         {
-            escaped.Append(IsPrintable(rune) || (keepsLines && rune.Value is '\n' or '\t') ? rune.ToString() : rune.Value switch
+            var isKept = ShellCommand.IsPrintable(rune) || (keepsLines && rune.Value is '\n' or '\t');
+            escaped.Append(isKept ? rune.ToString() : rune.Value switch
             {
                 '\n' => @"\n",
                 '\r' => @"\r",
@@ -31,7 +32,4 @@ internal static class VisibleText
 
         return escaped.ToString();
     }
-
-    public static bool IsPrintable(Rune rune) => Rune.GetUnicodeCategory(rune)
-        is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
 }

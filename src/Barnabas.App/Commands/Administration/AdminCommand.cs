@@ -103,6 +103,12 @@ internal static class AdminCommand
     /// <summary>Creates <c>--execute</c>. Without that option, a destructive command only prints its plan.</summary>
     public static Option<bool> CreateExecuteOption() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
 
+    /// <summary>Creates the option that skips the checks of <see cref="InternalTopicGuard"/>.</summary>
+    public static Option<bool> CreateAllowInternalOption() => new(InternalTopicGuard.Override)
+    {
+        Description = "Allow a change that destroys the state in an internal topic, such as the offsets of all groups",
+    };
+
     /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>
     public static async Task<bool> ConfirmAsync(
         Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)

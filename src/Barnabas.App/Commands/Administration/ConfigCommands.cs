@@ -60,21 +60,37 @@ internal static class ConfigCommands
         var (kind, name) = (CreateKindArgument(), CreateNameArgument());
         var changes =
             new Argument<string[]>("key=value") { Description = "The keys and their new values", Arity = ArgumentArity.OneOrMore };
-        return AdminCommand.Create("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes],
-            (admin, parsed, cancellationToken) => ChangeAsync(
-            admin, ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!),
-            parsed.GetValue(changes)!.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)),
-            cancellationToken));
+        return CreateChange(
+            "set", "Set configuration keys. The change is persistent and needs no restart", kind, name, changes,
+            text => AdminCommand.ParseSetting(text)!);
     }
 
     private static Command Unset()
     {
         var (kind, name) = (CreateKindArgument(), CreateNameArgument());
         var keys = new Argument<string[]>("key") { Description = "The keys to remove", Arity = ArgumentArity.OneOrMore };
-        return AdminCommand.Create("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys],
-            (admin, parsed, cancellationToken) => ChangeAsync(
-            admin, ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!),
-            parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancellationToken));
+        return CreateChange(
+            "unset", "Remove configuration overrides, and show the values that then apply", kind, name, keys, key => new(key, null));
+    }
+
+    private static Command CreateChange(
+        string command, string description, Argument<string> kind, Argument<string> name, Argument<string[]> changes,
+        Func<string, KeyValuePair<string, string?>> parse)
+    {
+        var allowInternal = AdminCommand.CreateAllowInternalOption();
+        return AdminCommand.Create(command, description, [kind, name, changes, allowInternal], (admin, parsed, cancellationToken) =>
+        {
+            // The last value of a key wins, as in a file.
+            var resource = ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!);
+            var values = parsed.GetValue(changes)!.Select(parse).GroupBy(change => change.Key)
+                .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
+            if (!parsed.GetValue(allowInternal))
+            {
+                InternalTopicGuard.CheckConfig(resource, values);
+            }
+
+            return ChangeAsync(admin, resource, values, cancellationToken);
+        });
     }
 
     private static Argument<string> CreateKindArgument()
@@ -93,11 +109,8 @@ internal static class ConfigCommands
 
     /// <summary>Sets configuration keys, removes those whose value is null, and prints the old and new values.</summary>
     public static async Task ChangeAsync(
-        Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancellationToken)
+        Admin admin, ConfigResource resource, IReadOnlyDictionary<string, string?> values, CancellationToken cancellationToken)
     {
-        // The last value of a key wins, as in a file.
-        var values = changes.GroupBy(change => change.Key)
-            .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
         var before = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
         await CheckKeysAsync(admin, resource, before, values.Keys, cancellationToken).ConfigureAwait(false);
         await admin.Configs.SetAsync(resource, values, cancellationToken).ConfigureAwait(false);
@@ -129,7 +142,7 @@ internal static class ConfigCommands
     {
         if (resource is { Kind: ConfigKind.Broker, Name.Length: > 0 })
         {
-            var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
+            var brokers = (await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
                 broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
             if (!brokers.Contains(resource.Name))
             {
@@ -162,7 +175,7 @@ internal static class ConfigCommands
         if (unknown.Count > 0 && resource == ConfigResource.AllBrokers)
         {
             // The cluster-wide resource lists only the keys that are set, while a broker lists all keys.
-            var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers;
+            var brokers = (await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Brokers;
             var brokerResource = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
             known.UnionWith((await admin.Configs.DescribeAsync(brokerResource, cancellationToken).ConfigureAwait(false)).Select(
                 setting => setting.Name));

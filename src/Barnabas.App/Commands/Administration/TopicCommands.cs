@@ -23,14 +23,15 @@ internal static class TopicCommands
     public static async Task<Table> ListAsync(Admin admin, bool includesInternal, CancellationToken token)
     {
         var table = new Table("topic", "partitions", "replicas", "without leader", "not in sync");
-        foreach (var topic in await admin.Topics.ListAsync(token).ConfigureAwait(false))
+        var topics = await admin.Topics.ListAsync(token).ConfigureAwait(false);
+        foreach (var topic in await admin.Replicas.MarkAddingAsync(topics, token).ConfigureAwait(false))
         {
             if (!topic.IsInternal || includesInternal)
             {
                 table.Add(
-                    topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.Replicas.Count),
+                    topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.ReplicationFactor),
                     topic.Partitions.Count(partition => partition.Leader is null),
-                    topic.Partitions.Count(partition => partition.Isr.Count < partition.Replicas.Count));
+                    topic.Partitions.Count(partition => partition.IsUnderReplicated));
             }
         }
 
@@ -169,7 +170,8 @@ internal static class TopicCommands
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
         var replicas = AdminCommand.CreateReplicasOption();
         replicas.Hidden = true;
-        Symbol[] symbols = [names, partitions, configs, replicas];
+        var allowInternal = AdminCommand.CreateAllowInternalOption();
+        Symbol[] symbols = [names, partitions, configs, replicas, allowInternal];
         return AdminCommand.Create(
             "alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
         {
@@ -192,6 +194,15 @@ internal static class TopicCommands
                 throw new ArgumentException($"{larger.Name} has {larger.Partitions.Count} partitions, and partitions cannot be removed");
             }
 
+            foreach (var topic in parsed.GetValue(allowInternal) ? [] : topics)
+            {
+                InternalTopicGuard.CheckConfig(ConfigResource.Topic(topic.Name), changes);
+                if (parsed.GetValue(partitions) > topic.Partitions.Count)
+                {
+                    InternalTopicGuard.CheckNewPartitions(topic.Name);
+                }
+            }
+
             // The configuration is changed first, because the cluster may reject it, and adding partitions cannot be undone.
             foreach (var topic in changes.Count > 0 ? topics : [])
             {
@@ -210,8 +221,11 @@ internal static class TopicCommands
         var names = CreateTopicsArgument().CompleteTopics();
         var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }
             .AtLeast(1, 1_000_000);
-        return AdminCommand.Create("add-partitions", "Add partitions to topics", [names, count], async (admin, parsed, token) =>
+        var allowInternal = AdminCommand.CreateAllowInternalOption();
+        Symbol[] symbols = [names, count, allowInternal];
+        return AdminCommand.Create("add-partitions", "Add partitions to topics", symbols, async (admin, parsed, token) =>
         {
+            Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckNewPartitions);
             foreach (var topic in await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false))
             {
                 await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token)
@@ -248,6 +262,7 @@ internal static class TopicCommands
         Symbol?[] symbols = [names, before, partition, execute];
         return AdminCommand.Create(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
         {
+            Array.ForEach(parsed.GetValue(names)!, InternalTopicGuard.CheckRecordDeletion);
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
@@ -267,18 +282,22 @@ internal static class TopicCommands
     {
         var (names, execute) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateExecuteOption());
         var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
+        var allowInternal = AdminCommand.CreateAllowInternalOption();
         return AdminCommand.Create(
-            "delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
+            "delete", "Delete topics and all their records", [names, ifExists, allowInternal, execute], async (admin, parsed, token) =>
         {
+            Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckDeletion);
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                 .ConfigureAwait(false);
             var table = new Table("topic", "partitions", "records");
+            TopicPartition[] online = [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(online, token).ConfigureAwait(false);
+            var ends = await admin.Topics.GetEndOffsetsAsync(online, token).ConfigureAwait(false);
             foreach (var topic in topics)
             {
-                var all = topic.GetPartitionsWithLeader();
-                var starts = await admin.Topics.GetBeginningOffsetsAsync(all, token).ConfigureAwait(false);
-                var ends = await admin.Topics.GetEndOffsetsAsync(all, token).ConfigureAwait(false);
-                table.Add(topic.Name, topic.Partitions.Count, ends.Sum(end => end.Value - starts.GetValueOrDefault(end.Key)));
+                var counted = topic.GetPartitionsWithLeader();
+                object records = counted.Length < topic.Partitions.Count ? "unknown" : counted.Sum(each => ends[each] - starts[each]);
+                table.Add(topic.Name, topic.Partitions.Count, records);
             }
 
             if (topics.Count == 0)

@@ -67,9 +67,10 @@ internal static class CanStopCommand
 
     private static async Task<List<string>> FindProblemsAsync(SortedSet<int> nodes, NodeProbe probe, CancellationToken cancellationToken)
     {
-        var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, cancellationToken).ConfigureAwait(false);
+        var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
         BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
-        var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, cancellationToken).ConfigureAwait(false);
+        var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, ": no active controller responds", cancellationToken)
+            .ConfigureAwait(false);
         var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.Voters.Select(voter => voter.Id))
             .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes)).ToHashSet();
         if (nodes.Except(known).ToList() is { Count: > 0 } unknown)
@@ -114,8 +115,7 @@ internal static class CanStopCommand
     // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.
     private static QuorumInfo? DescribeQuorum(DirectConnection broker)
     {
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
-        var response = broker.Send<DescribeQuorumResponse>(request, QuorumVersion);
+        var response = broker.Send<DescribeQuorumResponse>(QuorumRequests.CreateRequest(), QuorumVersion);
         return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 }] }]
             ? QuorumAdmin.ToInfo(response) : null;
     }
@@ -123,7 +123,8 @@ internal static class CanStopCommand
     // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an
     // election.
     private static async Task<T> QueryAnyAsync<T>(
-        NodeProbe probe, IReadOnlyList<BrokerAddress> servers, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
+        NodeProbe probe, IReadOnlyList<BrokerAddress> servers, Func<DirectConnection, T?> query, string timeoutCause,
+        CancellationToken cancellationToken)
         where T : class
     {
         try
@@ -153,7 +154,8 @@ internal static class CanStopCommand
         }
         catch (OperationCanceledException error)
         {
-            throw new IOException($"cannot get the cluster state from {string.Join(", ", servers)} within {Timeout.TotalSeconds} s", error);
+            throw new IOException(
+                $"cannot get the cluster state from {string.Join(", ", servers)} within {Timeout.TotalSeconds} s{timeoutCause}", error);
         }
     }
 

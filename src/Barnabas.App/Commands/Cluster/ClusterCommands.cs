@@ -54,11 +54,13 @@ internal static class ClusterCommands
             {
                 var partitions = cluster.Partitions.Values.ToList();
                 output.WriteLine($"Cluster ID:         {Terminal.Escape(cluster.Cluster.Id)}");
+
+                // Only an active controller records failures, so without one the brokers keep reporting the last healthy state.
+                var states = quorum?.Leader is null ? "their state is unknown, because there is no active controller"
+                    : $"{partitions.Count(each => each.Leader is null)} offline, "
+                        + $"{partitions.Count(each => each.IsUnderReplicated)} under-replicated, {cluster.Reassignments.Count} moving";
                 output.WriteLine($"Active controller:  {(quorum?.Leader is { } leader ? $"{leader}" : "none responds")}");
-                output.WriteLine($"Partitions:         {partitions.Count} in {Wording.Count(cluster.Topics.Count, "topic")}; "
-                    + $"{partitions.Count(each => each.Leader is null)} offline, "
-                    + $"{partitions.Count(each => each.Isr.Count < each.Replicas.Count)} under-replicated, "
-                    + $"{cluster.Reassignments.Count} moving");
+                output.WriteLine($"Partitions:         {partitions.Count} in {Wording.Count(cluster.Topics.Count, "topic")}; {states}");
                 output.WriteLine();
             }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
+using Barnabas.App.Output;
 using Barnabas.Client.Administering.Membership;
 
 namespace Barnabas.App.Commands.Cluster;
@@ -11,22 +12,31 @@ internal static class DecommissionCommand
     {
         var options = new MoveOptions();
         var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to remove", Arity = ArgumentArity.OneOrMore };
-        var drain = new Option<bool>("--drain") { Description = "Only move the replicas, and leave the nodes in the cluster" };
+        var drain = new Option<bool>("--drain") { Description = "Only cordon the nodes and move their replicas" };
         return AdminCommand.Create(
             "decommission", "Move all replicas off nodes, remove the nodes from the quorum, and unregister them. Run it again to resume",
             [nodes, drain, .. options.All], async (admin, parsed, token) =>
         {
             var display = new MoveDisplay(admin, parsed, options, token);
             var ids = new SortedSet<int>(parsed.GetValue(nodes)!.Select(NodeIds.Parse));
-            var decommission =
-                new Decommission(admin, ids) { DrainsOnly = parsed.GetValue(drain), IgnoresRacks = parsed.GetValue(options.IgnoreRacks) };
-            var plan = await decommission.PlanAsync(token).ConfigureAwait(false);
-            var names = $"node {string.Join(", ", ids)}";
-            await display.PrintAsync(plan.Moves, $"no replica is on {names}").ConfigureAwait(false);
-            var known = plan.Moves.Cluster.BrokerIds.Union(plan.Quorum.Voters.Select(voter => voter.Id)).Order().ToList();
-            foreach (var id in ids.Except(known).Except(plan.Steps.Select(step => step.Node)))
+            var decommission = new Decommission(admin, ids)
             {
-                Console.Error.WriteLine($"Note: node {id} is not in the cluster, which has the nodes {string.Join(", ", known)}");
+                DrainsOnly = parsed.GetValue(drain), IgnoresRacks = parsed.GetValue(options.IgnoreRacks),
+                Warn = message => display.Print($"Note: {message}"),
+            };
+            var plan = await decommission.PlanAsync(token).ConfigureAwait(false);
+            PlanOutput.Reject(await decommission.CheckNodesAsync(plan, token).ConfigureAwait(false));
+            var (names, brokers) = ($"node {string.Join(", ", ids)}", decommission.GetBrokers(plan));
+            await display.PrintAsync(plan.Moves, $"no replica is on {names}").ConfigureAwait(false);
+            foreach (var id in ids.Except(plan.KnownNodes).Except(plan.Steps.Select(step => step.Node)))
+            {
+                Console.Error.WriteLine($"Note: node {id} is not in the cluster, which has the nodes {string.Join(", ", plan.KnownNodes)}");
+            }
+
+            foreach (var broker in brokers)
+            {
+                Console.Error.WriteLine($"First: cordon broker {broker.Id}, so that it receives no replica. To reverse that, run "
+                    + $"{LeavingNodes.GetUncordonCommand(broker.Id)}");
             }
 
             foreach (var step in plan.Steps)
@@ -34,7 +44,7 @@ internal static class DecommissionCommand
                 Console.Error.WriteLine($"Then: {Describe(step)}");
             }
 
-            if (display.Confirm(hasWork: plan.Moves.Moves.Count + plan.Steps.Count > 0))
+            if (display.Confirm(hasWork: brokers.Count + plan.Moves.Moves.Count + plan.Steps.Count > 0))
             {
                 await display.GuardAsync(() =>
                     decommission.RunAsync(plan, display.Limits, display.Show, step => display.Print(Announce(step)), token))

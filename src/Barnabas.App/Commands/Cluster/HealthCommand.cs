@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
 using Barnabas.Base;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
@@ -16,6 +17,7 @@ internal static class HealthCommand
 {
     private const short MetadataVersion = 4, DescribeClusterVersion = 1;
     private const sbyte ControllerEndpointType = 2;
+    private const int DescribeOperation = 1 << (int)AclOperation.Describe;
 
     /// <summary>
     /// The probe's timeout. It is shorter than the usual timeout of a container health check, so that the command can still report the
@@ -79,15 +81,45 @@ internal static class HealthCommand
             var request = new MetadataRequest { Topics = [] };
             var metadata = await probe.RunAsync(
                 node, connection => connection.Send<MetadataResponse>(request, MetadataVersion), cancellationToken).ConfigureAwait(false);
-            return metadata.Brokers.Count == 0 ? $"the broker at {node} is fenced by the controller"
-                : metadata.ControllerId < 0 ? $"the broker at {node} has no active controller"
-                : null;
+            if (metadata.Brokers.Count == 0)
+            {
+                return $"the broker at {node} is fenced by the controller";
+            }
+
+            return metadata.ControllerId >= 0 && await HasControllerAsync(probe, node, cancellationToken).ConfigureAwait(false) ? null
+                : $"the broker at {node} has no active controller";
         }
         catch (EndOfStreamException)
         {
             // A controller listener does not serve Metadata, and closes the connection.
             return await CheckControllerAsync(probe, node, cancellationToken).ConfigureAwait(false);
         }
+    }
+
+    // Metadata names a broker as the controller, even while the quorum has no leader.
+    private static async Task<bool> HasControllerAsync(NodeProbe probe, BrokerAddress node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await probe.RunAsync(node, ReachesController, cancellationToken).ConfigureAwait(false);
+        }
+        catch (UnsupportedVersionException)
+        {
+            return true; // The cluster does not use KRaft, so its metadata names the real controller.
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    // The permission is looked up first, because a denial on every probe would fill the audit log.
+    private static bool ReachesController(DirectConnection broker)
+    {
+        var cluster = broker.Send<DescribeClusterResponse>(new DescribeClusterRequest { IncludeClusterAuthorizedOperations = true }, 0);
+        return (cluster.ClusterAuthorizedOperations & DescribeOperation) == 0
+            || broker.Send<DescribeQuorumResponse>(QuorumRequests.CreateRequest(), 0).Topics
+                is [{ Partitions: [{ ErrorCode: ErrorCode.None }] }];
     }
 
     private static async Task<string?> CheckControllerAsync(NodeProbe probe, BrokerAddress node, CancellationToken cancellationToken)

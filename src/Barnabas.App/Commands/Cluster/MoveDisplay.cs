@@ -65,7 +65,7 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
             PrintSummary(plan);
         }
 
-        foreach (var note in plan.Notes)
+        foreach (var note in plan.Notes.Concat(MoveChecks.DescribeFactorChanges(plan.Moves)))
         {
             Console.Error.WriteLine($"Note: {note}");
         }

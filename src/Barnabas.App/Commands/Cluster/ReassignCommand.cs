@@ -127,6 +127,10 @@ internal sealed class ReassignCommand
         {
             await MoveRunner.CancelAsync(admin, running, token).ConfigureAwait(false);
             Console.Error.WriteLine($"cancelled {Wording.Count(running.Moves.Count, "move")}");
+            foreach (var note in MoveRunner.DescribeKeptRates(running))
+            {
+                Console.Error.WriteLine($"Note: {note}");
+            }
         }
         else if (parsed.GetValue(_wait))
         {

@@ -72,7 +72,8 @@ internal static class ResourceNames
             if (exception.Error == ErrorCode.GroupIdNotFound && names.Contains(name))
             {
                 throw new ArgumentException($"the cluster lists group '{name}', but does not describe it; check with "
-                    + "'barnabas cluster features' that share.version and streams.version are enabled");
+                    + "'barnabas cluster features' that share.version and streams.version are enabled. If they are, partitions were "
+                    + "probably added to __consumer_offsets, and the group's coordinator no longer finds its state");
             }
 
             throw new ArgumentException(

@@ -15,19 +15,19 @@ internal static class DoctorCommand
         {
             Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT",
         };
-        var command = new Command("doctor", "Diagnose a cluster and suggest fixes. Exits with 1 if it finds a problem") { format };
+        var command = new Command("doctor", "Diagnose a cluster and suggest fixes. Exits with 1 unless it is healthy") { format };
         ConnectionOptions.Shared.AddTo(command);
         command.SetCheckedAction(async (parsed, cancellationToken) =>
         {
             var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
-            var findings = new List<Finding>();
+            var (findings, output) = (new List<Finding>(), parsed.InvocationConfiguration.Output);
             await foreach (var finding in new ClusterDiagnosis(admin).RunAsync(cancellationToken).ConfigureAwait(false))
             {
                 findings.Add(finding);
                 if (parsed.GetValue(format) is null)
                 {
-                    Console.Out.WriteLine(Terminal.Escape(finding.IsProblem ? finding.Message : $"note: {finding.Message}"));
+                    output.WriteLine(Terminal.Escape(finding.IsProblem ? finding.Message : $"note: {finding.Message}"));
                 }
             }
 
@@ -38,7 +38,7 @@ internal static class DoctorCommand
             }
             else if (!hasProblem)
             {
-                Console.Out.WriteLine("no problems found");
+                output.WriteLine("no problems found");
             }
 
             return hasProblem ? 1 : 0;
@@ -50,7 +50,12 @@ internal static class DoctorCommand
     public static Table CreateTable(List<Finding> findings)
     {
         var table = new Table("about", "finding", "severity");
-        findings.ForEach(finding => table.Add(finding.About, finding.Message, finding.IsProblem ? "problem" : "note"));
+        findings.ForEach(finding => table.Add(finding.About, finding.Message, finding switch
+        {
+            { IsUnknown: true } => "unknown",
+            { IsProblem: true } => "problem",
+            _ => "note",
+        }));
         return table;
     }
 }

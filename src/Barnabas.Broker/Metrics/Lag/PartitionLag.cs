@@ -44,4 +44,11 @@ internal sealed class PartitionLag(ConsumedPartition partition, long committed)
 }
 
 /// <summary>A group with its positions in existing partitions, ordered by topic and partition. Immutable.</summary>
-internal sealed record GroupLag(string GroupId, string Type, string State, int MemberCount, IReadOnlyList<PartitionLag> Partitions);
+internal sealed record GroupLag(string GroupId, string Type, string State, int MemberCount, IReadOnlyList<PartitionLag> Partitions)
+{
+    /// <summary>The topics that the group consumes, and in which it lacks the committed offset of a partition.</summary>
+    public IReadOnlyList<TopicImage> IncompleteTopics { get; init; } = [];
+
+    /// <summary>The number of partitions that may have records but have no committed offset, for each topic that has any.</summary>
+    public IReadOnlyList<(string Topic, int Count)> Uncommitted { get; init; } = [];
+}

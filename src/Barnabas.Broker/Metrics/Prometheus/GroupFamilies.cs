@@ -40,6 +40,7 @@ internal static class GroupFamilies
     public static IEnumerable<Action<PrometheusText>> GetWriters(GroupSamples groups) =>
     [
         CountWriter("kafka_consumergroup_members", groups.Members, "Number of members in the group"),
+        CountWriter("barnabas_group_unknown_lag_partitions", groups.Omitted, "Number of partitions that the lag of the group omits"),
         CountWriter("barnabas_groups", groups.States, "Number of groups of a type in a state"),
         .. Writers(PartitionFamilies, groups.Partitions, g => g.Labels),
         .. Writers(TopicFamilies, groups.Topics, g => g.Labels),

@@ -16,7 +16,11 @@ internal sealed record GroupSample(
 /// <summary>The group samples of one scrape. Immutable.</summary>
 internal sealed record GroupSamples(
     IReadOnlyList<(MetricLabels Labels, int Count)> Members, IReadOnlyList<(MetricLabels Labels, int Count)> States,
-    IReadOnlyList<GroupSample> Partitions, IReadOnlyList<GroupSample> Topics, IReadOnlyList<GroupSample> Groups);
+    IReadOnlyList<GroupSample> Partitions, IReadOnlyList<GroupSample> Topics, IReadOnlyList<GroupSample> Groups)
+{
+    /// <summary>For each group, the number of partitions that its lag omits.</summary>
+    public required IReadOnlyList<(MetricLabels Labels, int Count)> Omitted { get; init; }
+}
 
 /// <summary>Converts the lag of groups to samples with Kafka's numbers, which count transaction markers. Immutable.</summary>
 internal sealed class GroupSampleFactory(string clusterId)
@@ -40,7 +44,12 @@ internal sealed class GroupSampleFactory(string clusterId)
         var members = groups.ConvertAll(group => (MetricLabels.Create(("consumergroup", group.GroupId)), group.MemberCount));
         var states = groups.CountBy(group => (group.Type, group.State))
             .Select(each => (MetricLabels.Create(("type", each.Key.Type), ("state", each.Key.State)), each.Value));
-        return new GroupSamples(members, [.. states], partitionSamples, topicSamples, groupSamples);
+        return new GroupSamples(members, [.. states], partitionSamples, topicSamples, groupSamples)
+        {
+            Omitted = groups.ConvertAll(group => (
+                MetricLabels.Create(("consumergroup", group.GroupId)),
+                group.Uncommitted.Sum(topic => topic.Count) + group.Partitions.Count(position => position.Bounds is null))),
+        };
     }
 
     // If the leader did not respond, the high watermark of a follower on this broker is a close approximation.

@@ -210,7 +210,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private void WriteController(PrometheusText text, MetadataImage image)
     {
         const string Prefix = "kafka_controller_kafkacontroller_";
-        var isActive = dependencies.Quorum.Status.LeaderId == dependencies.NodeId;
+        var isActive = dependencies.Quorum.Status.IsLeader;
         var partitions = isActive ? image.Topics.All.SelectMany(topic => topic.Partitions).ToList() : [];
         Gauge(text, Prefix + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller, otherwise 0");
         Gauge(text, Prefix + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader),
@@ -225,7 +225,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     {
         const string Prefix = "kafka_server_raftmetrics_";
         var status = dependencies.Quorum.Status;
-        Gauge(text, Prefix + "current_leader", status.LeaderId, "Node ID of the quorum leader, or -1");
+        Gauge(text, Prefix + "current_leader", status.ActiveControllerId, "Node ID of the quorum leader, or -1");
         Gauge(text, Prefix + "current_epoch", status.LeaderEpoch, "Current epoch of the quorum");
         Gauge(text, Prefix + "high_watermark", status.HighWatermark, "High watermark of the metadata log");
         Gauge(text, Prefix + "log_end_offset", status.EndOffset, "Log end offset of the metadata log");
@@ -235,7 +235,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
 
     private void WriteCluster(PrometheusText text, MetadataImage image)
     {
-        if (dependencies.Quorum.Status.LeaderId != dependencies.NodeId)
+        if (!dependencies.Quorum.Status.IsLeader)
         {
             return;
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 
@@ -9,17 +10,20 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// <param name="Replica">The local replica.</param>
 /// <param name="State">The replica's state from the metadata.</param>
 /// <param name="View">The view of the log.</param>
-/// <param name="PreferredLeader">The node ID of the preferred replica.</param>
-internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, ReplicaState State, LogView View, int PreferredLeader)
+/// <param name="Image">The partition in the latest metadata.</param>
+internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, ReplicaState State, LogView View, PartitionImage Image)
 {
-    public bool IsUnderReplicated => State.Isr.Length < State.ReplicaCount;
+    public int PreferredLeader => Image.Replicas[0];
+
+    /// <summary>As in Kafka, the replicas that a reassignment is adding do not count.</summary>
+    public bool IsUnderReplicated => Image.Isr.Length < Image.Replicas.Length - Image.AddingReplicas.Length;
 
     public bool IsUnderMinIsr => State.Isr.Length < State.Config.MinInsyncReplicas;
 
     public bool IsAtMinIsr => State.Isr.Length == State.Config.MinInsyncReplicas;
 
     /// <summary>Samples all open partitions on this node, in order, from the state that their owners have published.</summary>
-    public static List<PartitionSample> All(ReplicaTable replicas, Cluster.Metadata.TopicsImage topics)
+    public static List<PartitionSample> All(ReplicaTable replicas, TopicsImage topics)
     {
         var samples = new List<PartitionSample>();
         foreach (var replica in replicas.Snapshot())
@@ -29,7 +33,7 @@ internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, Rep
             {
                 var labels = MetricLabels.Create(
                     ("topic", replica.Partition.Topic), ("partition", number.ToString(CultureInfo.InvariantCulture)));
-                samples.Add(new PartitionSample(labels, replica, replica.State, replica.View, partition.Replicas[0]));
+                samples.Add(new PartitionSample(labels, replica, replica.State, replica.View, partition));
             }
         }
 

@@ -80,11 +80,17 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
         }
     }
 
-    private static Group Summarize(GroupLag group) => new()
+    private static Group Summarize(GroupLag group)
     {
-        GroupId = group.GroupId, MemberCount = group.MemberCount,
-        Topics = [.. group.Partitions.GroupBy(position => position.Partition.Topic.Name).Select(Summarize)],
-    };
+        var topics = group.Partitions.GroupBy(position => position.Partition.Topic.Name).Select(Summarize).ToDictionary(each => each.Name);
+        foreach (var (name, count) in group.Uncommitted)
+        {
+            topics.TryAdd(name, new GroupTopic { Name = name });
+            topics[name].UncommittedPartitions = count;
+        }
+
+        return new Group { GroupId = group.GroupId, MemberCount = group.MemberCount, Topics = [.. topics.Values] };
+    }
 
     // As in `barnabas group lag`, the lag ends at the last stable offset.
     private static GroupTopic Summarize(IGrouping<string, PartitionLag> positions)

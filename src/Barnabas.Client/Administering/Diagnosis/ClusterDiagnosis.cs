@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
+using Barnabas.Base;
+using Barnabas.Client.Administering.Membership;
+using Barnabas.Client.Administering.Reassigning;
 using Barnabas.Client.Connections;
 using Barnabas.Protocol;
 
@@ -17,72 +20,97 @@ internal sealed class ClusterDiagnosis(Admin admin)
     /// <summary>The disk usage above which a log directory is reported.</summary>
     private const int FullPercent = 95;
 
-    private const string LimitsFile = "/proc/self/limits", MinIsrKey = "min.insync.replicas";
+    private const string LimitsFile = "/proc/self/limits";
 
     /// <summary>False to omit the checks of schedules and groups, whose cost grows with their number and size.</summary>
     public bool ChecksWorkloads { get; init; } = true;
 
+    /// <summary>How long the check of the quorum waits for an active controller. The default is enough for several elections.</summary>
+    public TimeSpan ElectionTimeout { get; init; } = QuorumDiagnosis.DefaultTimeout;
+
     /// <summary>Runs every check, and returns the findings as they appear.</summary>
+    /// <exception cref="BarnabasException">No broker responds.</exception>
     public async IAsyncEnumerable<Finding> RunAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var cluster = await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false);
-        var isReachable = true;
-        foreach (var finding in await CheckAddressesAsync(cluster, cancellationToken).ConfigureAwait(false))
+        var cluster = await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false);
+        var addresses = CheckAddressesAsync(cluster, cancellationToken);
+        var quorum = await RunCheckAsync(QuorumDiagnosis.About, () => QuorumDiagnosis.RunAsync(admin, ElectionTimeout, cancellationToken))
+            .ConfigureAwait(false);
+        var hasController = !quorum.Exists(finding => finding.IsOutage);
+        var unreachable = (await addresses.ConfigureAwait(false)).ConvertAll(each => new Finding("addresses", hasController
+            ? $"broker {each.Broker} advertises an unreachable address, {each.Problem}: set its advertised.listeners to an address that "
+                + "clients can reach, or start the broker if it is down. Until then, the state of disks, topics and groups is unknown"
+            : $"broker {each.Broker} is down or unreachable at {each.Problem}: start it")
         {
-            isReachable = false;
-            yield return new("addresses", finding);
+            IsOutage = true,
+        });
+        var brokers = CheckBrokers(cluster).Concat(CheckOpenFileLimit(cluster)).Select(message => new Finding("brokers", message));
+        List<Finding> nodes = hasController ? [.. unreachable, .. brokers, .. quorum] : [.. quorum, .. unreachable, .. brokers];
+        foreach (var finding in nodes)
+        {
+            yield return finding;
         }
 
-        foreach (var finding in CheckBrokers(cluster).Concat(CheckOpenFileLimit(cluster)))
+        // The remaining checks would time out on unreachable brokers. Without a controller, they would read outdated metadata.
+        if (unreachable.Count > 0 || !hasController)
         {
-            yield return new("brokers", finding);
-        }
-
-        if (!isReachable)
-        {
-            // The remaining checks would time out on the unreachable brokers.
             yield break;
         }
 
-        Func<Task<List<Finding>>>[] checks =
+        var snapshot = new Lazy<Task<ClusterSnapshot>>(() => ClusterSnapshot.ReadAsync(admin, cancellationToken));
+        Func<Task<List<Finding>>> WithSnapshot(Func<ClusterSnapshot, Task<List<Finding>>> check) =>
+            async () => await check(await snapshot.Value.ConfigureAwait(false)).ConfigureAwait(false);
+        (string About, Func<Task<List<Finding>>> Run)[] checks =
         [
-            () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken),
-            () => FailureDiagnosis.RunAsync(admin, cancellationToken), () => CheckVersionsAsync(cluster, cancellationToken),
-            () => CheckTopicsAsync(cluster, cancellationToken), () => MirrorDiagnosis.RunAsync(admin, cancellationToken),
+            ("disks", WithSnapshot(each => Task.FromResult(CheckDisks(each)))),
+            ("failures", () => FailureDiagnosis.RunAsync(admin, cancellationToken)),
+            ("versions", () => CheckVersionsAsync(cluster, cancellationToken)),
+            (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each).RunAsync(cancellationToken))),
+            (ThrottleDiagnosis.About, WithSnapshot(each => ThrottleDiagnosis.RunAsync(admin, each, cancellationToken))),
+            ("mirrors", () => MirrorDiagnosis.RunAsync(admin, cancellationToken)),
         ];
-        Func<Task<List<Finding>>>[] workloadChecks =
-            [new ScheduleDiagnosis(admin, cancellationToken).RunAsync, () => CheckGroupsAsync(cancellationToken)];
-        foreach (var check in checks.Concat(ChecksWorkloads ? workloadChecks : []))
+        (string About, Func<Task<List<Finding>>> Run)[] workloadChecks =
+        [
+            ("schedules", () => new ScheduleDiagnosis(admin, cancellationToken).RunAsync()),
+            ("groups", () => CheckGroupsAsync(cancellationToken)),
+        ];
+        foreach (var (about, check) in checks.Concat(ChecksWorkloads ? workloadChecks : []))
         {
-            foreach (var finding in await check().ConfigureAwait(false))
+            foreach (var finding in await RunCheckAsync(about, check).ConfigureAwait(false))
             {
                 yield return finding;
             }
         }
     }
 
-    private static async Task<IEnumerable<string>> CheckAddressesAsync(ClusterInfo cluster, CancellationToken cancellationToken)
+    // A failed check must neither hide the results of the others, nor look like a passed one.
+    private static async Task<List<Finding>> RunCheckAsync(string about, Func<Task<List<Finding>>> check)
+    {
+        try
+        {
+            return await check().ConfigureAwait(false);
+        }
+        catch (BarnabasException error) when (error.Error != ErrorCode.SaslAuthenticationFailed)
+        {
+            return [Finding.Unknown(about, error.Error == ErrorCode.ClusterAuthorizationFailed
+                ? "the check needs Describe and DescribeConfigs on the cluster" : error.Message)];
+        }
+    }
+
+    private static async Task<List<(int Broker, string Problem)>> CheckAddressesAsync(
+        ClusterInfo cluster, CancellationToken cancellationToken)
     {
         var problems = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced && broker.Host.Length > 0).Select(async broker =>
             (Broker: broker.Id, Text: await PortProbe.FindProblemAsync(new(broker.Host, broker.Port), cancellationToken)
                 .ConfigureAwait(false)))).ConfigureAwait(false);
-        return problems.Where(problem => problem.Text is not null).Select(problem =>
-            $"broker {problem.Broker} advertises an unreachable address, {problem.Text}: "
-                + $"set its advertised.listeners to an address that clients can reach");
+        return [.. problems.Where(problem => problem.Text is not null).Select(problem => (problem.Broker, problem.Text!))];
     }
 
     private static IEnumerable<string> CheckBrokers(ClusterInfo cluster)
     {
-        if (cluster.Controller is null)
-        {
-            yield return "there is no active controller, so metadata cannot change: start the controllers that are down";
-        }
-
-        foreach (var broker in cluster.Brokers.Where(broker => broker.IsFenced))
-        {
-            yield return $"broker {broker.Id} is down or still starting: start it, or, if it is permanently gone, "
-                + $"remove it with 'barnabas cluster decommission {broker.Id}'";
-        }
+        var down = cluster.Brokers.Where(broker => broker.IsFenced).Select(broker => broker.Id).ToList();
+        return down.Select(id => $"broker {id} is down or still starting: start it, or, if it is permanently gone, "
+            + $"remove it with {MoveChecks.GetRemovalCommand(down)}");
     }
 
     private static IEnumerable<string> CheckOpenFileLimit(ClusterInfo cluster)
@@ -104,10 +132,10 @@ internal sealed class ClusterDiagnosis(Admin admin)
         }
     }
 
-    private async Task<List<Finding>> CheckDisksAsync(CancellationToken cancellationToken)
+    private static List<Finding> CheckDisks(ClusterSnapshot cluster)
     {
         var findings = new List<Finding>();
-        foreach (var dir in await admin.Replicas.ListLogDirsAsync(cancellationToken).ConfigureAwait(false))
+        foreach (var dir in cluster.LogDirs)
         {
             if (dir.IsFailed)
             {
@@ -120,6 +148,13 @@ internal sealed class ClusterDiagnosis(Admin admin)
                     "disks", $"log directory {dir.Path} of broker {dir.Broker} has {usable >> 20} MiB free: add disk space, delete topics, "
                         + $"or lower their retention.ms"));
             }
+        }
+
+        foreach (var broker in cluster.LogDirs.GroupBy(dir => dir.Broker).Where(dirs => dirs.All(dir => dir.IsCordoned)))
+        {
+            findings.Add(new(
+                "disks", $"broker {broker.Key} is cordoned, so it receives no new replica: decommission it, or remove the cordon with "
+                    + LeavingNodes.GetUncordonCommand(broker.Key), IsProblem: false));
         }
 
         return findings;
@@ -142,102 +177,6 @@ internal sealed class ClusterDiagnosis(Admin admin)
                     + "finalize the upgrade with "
                     + $"'barnabas cluster features set {MetadataLevels.FeatureName}={MetadataLevels.NewClusterDefault}'")]
                 : [];
-    }
-
-    private async Task<List<Finding>> CheckTopicsAsync(ClusterInfo cluster, CancellationToken cancellationToken)
-    {
-        var findings = new List<Finding>();
-        var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
-        var minIsr = await admin.Configs.GetTopicValuesAsync(
-            topics.Where(topic => topic.Partitions.Any(each => each.Isr.Count < each.Replicas.Count)).Select(topic => topic.Name),
-            [MinIsrKey], cancellationToken).ConfigureAwait(false);
-        foreach (var topic in topics)
-        {
-            findings.AddRange(topic.Partitions.Where(partition => partition.Leader is null).Select(partition => new Finding(
-                "topics", $"{topic.Name}-{partition.Partition} has no leader, so it is offline: {SuggestFix(cluster, topic, partition)}")));
-            if (await CheckInternalTopicAsync(cluster, topic, cancellationToken).ConfigureAwait(false) is { } underReplicated)
-            {
-                findings.Add(underReplicated);
-            }
-
-            var withLeader = topic.Partitions.Where(partition => partition.Leader is not null).ToList();
-            var outOfSync = withLeader.SelectMany(partition => partition.Replicas.Except(partition.Isr)).Distinct().Order().ToList();
-            if (outOfSync.Count > 0)
-            {
-                var needed = int.Parse(minIsr.GetValueOrDefault((topic.Name, MinIsrKey), "1"), CultureInfo.InvariantCulture);
-                var isBelowMinIsr = withLeader.Exists(partition => partition.Isr.Count < Math.Min(needed, partition.Replicas.Count));
-                findings.Add(
-                    new("topics", $"{topic.Name} is under-replicated: "
-                        + $"the ISR lacks broker{(outOfSync.Count == 1 ? "" : "s")} {string.Join(", ", outOfSync)}"
-                    + (isBelowMinIsr ? $", and writes with acks=all fail because min.insync.replicas is {needed}" : "")
-                    + "; start the brokers that are down, or wait until they catch up"));
-            }
-        }
-
-        return findings;
-    }
-
-    // A broker that is down may have the newest records, so the advice is to start it before trying an unclean election.
-    private static string SuggestFix(ClusterInfo cluster, TopicInfo topic, PartitionInfo partition)
-    {
-        var running = partition.Replicas.Where(id => cluster.Brokers.Any(broker => broker.Id == id && !broker.IsFenced)).ToList();
-        var down = string.Join(" or ", partition.Replicas.Except(running));
-        var broker = cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced);
-        var election = $"'barnabas cluster elect {topic.Name} --partition {partition.Partition} --unclean --brokers "
-            + $"{broker?.Host}:{broker?.Port}' elects a replica that may lack records or be empty";
-        return running.Count == 0 ? $"start broker {down}"
-            : down.Length > 0 ? $"start broker {down}; if its data is lost, {election}"
-            : $"its replica on broker {string.Join(" and ", running)} is offline, missing or outdated; "
-                + $"mount or restore the disk and restart "
-                + $"the broker; if the data is lost, {election}";
-    }
-
-    private async Task<Finding?> CheckInternalTopicAsync(ClusterInfo cluster, TopicInfo topic, CancellationToken cancellationToken)
-    {
-        const int KafkaDefault = 3;
-        var replicas = topic.Partitions.Min(partition => (int?)partition.Replicas.Count);
-        var (key, feature) = topic.Name switch
-        {
-            "__consumer_offsets" => ("offsets.topic.replication.factor", "consumer groups"),
-            "__transaction_state" => ("transaction.state.log.replication.factor", "transactions"),
-            "__share_group_state" => ("share.coordinator.state.topic.replication.factor", "share groups"),
-            _ => (null, null),
-        };
-        if (key is null || !(replicas < cluster.Brokers.Count))
-        {
-            return null;
-        }
-
-        var configured = await ReadBrokerSettingAsync(cluster, key, cancellationToken).ConfigureAwait(false);
-        var expected = configured ?? Math.Min(KafkaDefault, cluster.Brokers.Count);
-        var state = $"{topic.Name} has partitions with {replicas} replica{(replicas == 1 ? "" : "s")}";
-        return replicas < expected
-            ? new("topics",
-                $"{state} instead of {expected} ({key}), so {feature} tolerate fewer broker failures than they should: wait while "
-                + $"a Barnabas controller adds replicas, which needs {expected} running brokers, "
-                + $"or add them with 'barnabas cluster reassign {topic.Name} --replication-factor {expected}'")
-            : replicas == 1
-                ? new("topics", $"{state} because {key} is 1, so {feature} stall when a broker stops: raise that setting on every node",
-                    IsProblem: false)
-                : null;
-    }
-
-    // Null if the key is not set, or the principal may not read it.
-    private async Task<int?> ReadBrokerSettingAsync(ClusterInfo cluster, string key, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var broker = ConfigResource.Broker((cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced) ?? cluster.Brokers[0]).Id);
-            var setting = (await admin.Configs.DescribeAsync(broker, cancellationToken).ConfigureAwait(false)).FirstOrDefault(
-                entry => entry.Name == key);
-            return setting is { Source: not ConfigSource.Default }
-                && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out var value)
-                ? value : null;
-        }
-        catch (BarnabasException e) when (e.Error == Base.ErrorCode.ClusterAuthorizationFailed)
-        {
-            return null;
-        }
     }
 
     internal async Task<List<Finding>> CheckGroupsAsync(CancellationToken cancellationToken)
@@ -265,7 +204,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
             {
                 findings.Add(new("groups",
                     $"group {group.Id} has no members and a lag of {lags.Sum(lag => lag.Lag)} records: start its consumers, or delete it "
-                    + $"('barnabas group delete {group.Id}') if it is no longer needed", IsProblem: false));
+                    + $"({new ShellCommand("group delete", group.Id)}) if it is no longer needed", IsProblem: false));
             }
             else if (lags.Count > 0)
             {

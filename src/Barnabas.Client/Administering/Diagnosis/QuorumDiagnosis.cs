@@ -5,40 +5,42 @@ namespace Barnabas.Client.Administering.Diagnosis;
 /// <summary>Finds voters that do not contribute to the controller quorum. Stateless.</summary>
 internal static class QuorumDiagnosis
 {
-    private const string About = "controllers";
+    public const string About = "controllers";
+
+    public const string NoController = "there is no active controller, so leaders and topics cannot change, and the state of brokers and "
+        + "partitions is unknown: start the controllers that are down, and check their logs";
+
+    /// <summary>The time for several elections.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
+
     private const int MaxAttempts = 4;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
-
-    // Long enough for several elections.
-    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>
     /// Checks the quorum. Repeats the check for a few seconds while it finds a problem, because a new leader has not heard from every voter
     /// yet.
     /// </summary>
-    public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken)
+    /// <exception cref="BarnabasException">The principal may not describe the quorum.</exception>
+    public static async Task<List<Finding>> RunAsync(Admin admin, TimeSpan timeout, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            timeout.CancelAfter(LeaderTimeout);
             try
             {
-                var findings = Examine(await admin.Quorum.DescribeAsync(timeout.Token).ConfigureAwait(false));
-                if (findings.Count == 0 || attempt == MaxAttempts)
+                if (await admin.Quorum.FindAsync(timeout, cancellationToken).ConfigureAwait(false) is not { Leader: not null } quorum)
+                {
+                    return [new(About, NoController) { IsOutage = true }];
+                }
+
+                if (Examine(quorum) is var findings && (findings.Count == 0 || attempt == MaxAttempts))
                 {
                     return findings;
                 }
             }
-            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            catch (BarnabasException error) when (error.Error == Base.ErrorCode.UnsupportedVersion)
             {
-                return [new(About, $"no active controller responded within {LeaderTimeout.TotalSeconds} s, so leaders and topics cannot "
-                    + "change: start the controllers that are down, and check their logs")];
-            }
-            catch (BarnabasException e)
-            {
-                return [new(About, $"the controller quorum was not checked: {e.Message}", IsProblem: false)];
+                return [new(About, $"the controller quorum was not checked: {error.Message}", IsProblem: false)];
             }
 
             await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(false);

@@ -5,7 +5,7 @@ namespace Barnabas.Client.Administering.Membership;
 /// <summary>A broker, a controller, or a node with both roles. Immutable.</summary>
 /// <param name="Id">The node ID.</param>
 /// <param name="Roles"><c>broker</c>, <c>controller</c> or <c>broker,controller</c>. Only voters count as controllers.</param>
-/// <param name="State"><c>up</c>, <c>cordoned</c>, <c>unreachable</c> or <c>down</c>.</param>
+/// <param name="State"><c>up</c>, <c>cordoned</c>, <c>disk offline</c>, <c>unreachable</c> or <c>down</c>.</param>
 /// <param name="Address">The address for clients, or that of a dedicated controller; null if it is unknown.</param>
 /// <param name="Rack">The rack, or null.</param>
 /// <param name="Load">The replicas, or null for a dedicated controller.</param>
@@ -70,8 +70,13 @@ internal sealed record ClusterOverview(ClusterSnapshot Cluster, QuorumInfo? Quor
 
         var broker = cluster.Cluster.Brokers.FirstOrDefault(each => each.Id == id);
         var dirs = cluster.LogDirs.Where(dir => dir.Broker == id).ToList();
-        var state = !cluster.LiveBrokers.Contains(id) ? "down" : dirs.Count == 0 ? "unreachable"
-            : dirs.TrueForAll(dir => dir.IsCordoned) ? "cordoned" : "up";
+        var state = dirs switch
+        {
+            _ when !cluster.LiveBrokers.Contains(id) => "down",
+            [] => "unreachable",
+            _ when dirs.Exists(dir => dir.IsFailed) => "disk offline",
+            _ => dirs.TrueForAll(dir => dir.IsCordoned) ? "cordoned" : "up",
+        };
         return new(
             id, voter is null ? "broker" : "broker,controller", state,
             broker is { Host.Length: > 0 } ? $"{broker.Host}:{broker.Port}" : null, broker?.Rack, load,

@@ -20,10 +20,14 @@ internal sealed record DecommissionStep(int Node, DecommissionAction Action);
 /// <param name="Moves">The moves, with the problems of the whole decommission.</param>
 /// <param name="Steps">The steps that follow the moves, in order.</param>
 /// <param name="Quorum">The state of the quorum from which the steps were derived.</param>
-internal sealed record DecommissionPlan(MovePlan Moves, IReadOnlyList<DecommissionStep> Steps, QuorumInfo Quorum);
+internal sealed record DecommissionPlan(MovePlan Moves, IReadOnlyList<DecommissionStep> Steps, QuorumInfo Quorum)
+{
+    /// <summary>The brokers and the voters, in ascending order.</summary>
+    public IEnumerable<int> KnownNodes => Moves.Cluster.BrokerIds.Union(Quorum.Voters.Select(voter => voter.Id)).Order();
+}
 
 /// <summary>
-/// Removes nodes from a cluster. It stores nothing: each step is derived from the cluster's current state, so a decommission that was
+/// Removes nodes from a cluster. Each step is derived from the cluster's current state, so a decommission that was
 /// interrupted at any point continues when it is run again. Immutable.
 /// </summary>
 /// <param name="admin">The client.</param>
@@ -36,6 +40,11 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
     private const int MaxRechecks = 10;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly LeavingNodes _leaving = new(admin);
+
+    /// <summary>Receives a warning about a broker that cannot be cordoned.</summary>
+    public Action<string>? Warn { get; init; }
 
     /// <summary>True to move the replicas only, and to leave the nodes in the cluster.</summary>
     public bool DrainsOnly { get; init; }
@@ -62,6 +71,26 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         return new DecommissionPlan(moves with { Problems = [.. moves.Problems, .. problems.OfType<string>()] }, steps, quorum);
     }
 
+    /// <summary>Returns a problem if a node neither is in the cluster of a plan, nor was decommissioned before; otherwise null.</summary>
+    /// <exception cref="BarnabasException">The cluster rejects a request, or does not respond.</exception>
+    public async Task<string?> CheckNodesAsync(DecommissionPlan plan, CancellationToken cancellationToken)
+    {
+        var unknown = nodes.Except(plan.KnownNodes).ToList();
+        if (unknown.Count > 0 && !DrainsOnly)
+        {
+            // A controller that has left the quorum only observes it.
+            unknown = await _leaving.ExceptRemovedAsync(unknown.Except(plan.Quorum.Observers.Select(each => each.Id)), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        return unknown.Count == 0 ? null
+            : $"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", plan.KnownNodes)}";
+    }
+
+    /// <summary>Returns the brokers that a plan cordons, so that no topic, rebalance or other drain fills them again.</summary>
+    public List<BrokerInfo> GetBrokers(DecommissionPlan plan) =>
+        [.. plan.Moves.Cluster.Cluster.Brokers.Where(each => nodes.Contains(each.Id))];
+
     /// <summary>Completes when the nodes have left the cluster. That includes waiting until the operator has stopped them.</summary>
     /// <param name="plan">The result of <see cref="PlanAsync"/>.</param>
     /// <param name="limits">The limits of the moves.</param>
@@ -73,6 +102,11 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         DecommissionPlan plan, MoveLimits limits, Action<MoveProgress> reportMoves, Action<DecommissionStep> reportStep,
         CancellationToken cancellationToken)
     {
+        if (plan.Moves.Problems.Count == 0)
+        {
+            await PrepareAsync(plan, cancellationToken).ConfigureAwait(false);
+        }
+
         // The first run of the moves also removes the throttles that an interrupted decommission has left.
         await new MoveRunner(admin, limits, reportMoves).RunAsync(plan.Moves, cancellationToken).ConfigureAwait(false);
         for (DecommissionStep? previous = null; ;)
@@ -182,8 +216,33 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         DecommissionAction.RemoveVoter => IgnoreAsync(
             admin.Quorum.RemoveVoterAsync(step.Node, quorum.Voters.First(voter => voter.Id == step.Node).DirectoryId, cancellationToken),
             ErrorCode.VoterNotFound),
-        _ => IgnoreAsync(admin.Cluster.UnregisterBrokerAsync(step.Node, cancellationToken), ErrorCode.BrokerIdNotRegistered),
+        _ => UnregisterAsync(step.Node, cancellationToken),
     };
+
+    private async Task PrepareAsync(DecommissionPlan plan, CancellationToken cancellationToken)
+    {
+        foreach (var broker in GetBrokers(plan))
+        {
+            if (!await _leaving.SetCordonAsync(broker.Id, isCordoned: true, broker.IsFenced, cancellationToken).ConfigureAwait(false)
+                && DrainsOnly)
+            {
+                Warn?.Invoke($"broker {broker.Id} is down, so this cluster cannot cordon it: if you start it, run this command again");
+            }
+        }
+
+        if (!DrainsOnly)
+        {
+            await _leaving.MarkRemovedAsync(nodes, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    // The cordon would outlast the registration, and apply to a new broker with the same ID.
+    private async Task UnregisterAsync(int broker, CancellationToken cancellationToken)
+    {
+        await _leaving.SetCordonAsync(broker, isCordoned: false, isDown: true, cancellationToken).ConfigureAwait(false);
+        await IgnoreAsync(admin.Cluster.UnregisterBrokerAsync(broker, cancellationToken), ErrorCode.BrokerIdNotRegistered)
+            .ConfigureAwait(false);
+    }
 
     private async Task WaitForStopAsync(int node, QuorumInfo before, CancellationToken cancellationToken)
     {

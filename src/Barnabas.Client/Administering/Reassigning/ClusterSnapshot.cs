@@ -15,8 +15,9 @@ internal sealed class ClusterSnapshot
     public ClusterSnapshot(
         ClusterInfo cluster, IReadOnlyList<TopicInfo> topics, IReadOnlyList<LogDirInfo> logDirs, IReadOnlyList<Reassignment> reassignments)
     {
-        (Cluster, Topics, LogDirs, Reassignments) = (cluster, topics, logDirs, reassignments.ToDictionary(each => each.Partition));
-        Partitions = topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, Info: partition))
+        (Cluster, LogDirs, Reassignments) = (cluster, logDirs, reassignments.ToDictionary(each => each.Partition));
+        Topics = [.. topics.Select(topic => topic.WithReassignments(Reassignments))];
+        Partitions = Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, Info: partition))
             .ToDictionary(each => new TopicPartition(each.Name, each.Info.Partition), each => each.Info);
         Replicas = new ReplicaLocations(logDirs);
         LiveBrokers = GetLiveBrokers(cluster);
@@ -43,6 +44,9 @@ internal sealed class ClusterSnapshot
 
     /// <summary>The brokers that are registered or have replicas, in ascending order.</summary>
     public IReadOnlyList<int> BrokerIds { get; }
+
+    /// <summary>Those of <see cref="BrokerIds"/> that are not live.</summary>
+    public IEnumerable<int> DownBrokers => BrokerIds.Where(id => !LiveBrokers.Contains(id));
 
     /// <summary>Reads the state of the cluster.</summary>
     /// <exception cref="BarnabasException">The cluster rejects a request, or does not respond.</exception>

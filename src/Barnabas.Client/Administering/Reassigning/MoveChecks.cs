@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Client.Administering.Balancing;
+using Barnabas.Client.Administering.Membership;
 
 namespace Barnabas.Client.Administering.Reassigning;
 
@@ -15,12 +16,21 @@ internal static class MoveChecks
     /// <summary>Reports the brokers that are unknown or down.</summary>
     public static IEnumerable<string> CheckBrokers(ClusterSnapshot cluster, IEnumerable<int> brokers) =>
         brokers.Where(id => !cluster.LiveBrokers.Contains(id)).Distinct().Order().Select(id => cluster.BrokerIds.Contains(id)
-            ? $"broker {id} is down: start it or, if it is permanently gone, run 'barnabas cluster decommission {id}'"
+            ? $"broker {id} is down: start it or, if it is permanently gone, run {GetRemovalCommand(cluster.DownBrokers)}"
             : $"the cluster has no broker {id}; it has {string.Join(", ", cluster.BrokerIds)}");
+
+    /// <summary>Returns the command that removes the brokers that are down. It names all, because each would block the plan.</summary>
+    public static ShellCommand GetRemovalCommand(IEnumerable<int> down) => new("cluster decommission", [.. down.Select(id => $"{id}")]);
+
+    /// <summary>Describes each change of a replication factor, which a list of replicas only implies.</summary>
+    public static IEnumerable<string> DescribeFactorChanges(IEnumerable<PartitionMove> moves) =>
+        moves.Where(move => move.From.Count != move.To.Count).GroupBy(move => (From: move.From.Count, To: move.To.Count)).Select(group =>
+            $"the replication factor of {Wording.List(group.Select(move => move.Partition))} changes from {group.Key.From} "
+                + $"to {group.Key.To}" + (group.Key.To == 1 ? ", so the loss of one disk loses records" : ""));
 
     /// <summary>Reports what keeps the planner from placing the partitions.</summary>
     public static IEnumerable<string> CheckPlacement(
-        ReplicaPlanner planner, IReadOnlyList<PlannedBroker> brokers, IReadOnlyList<PlannedPartition> partitions)
+        ClusterSnapshot cluster, ReplicaPlanner planner, IReadOnlyList<PlannedBroker> brokers, IReadOnlyList<PlannedPartition> partitions)
     {
         if (brokers.Any(broker => broker.Rack is not null)
             && brokers.Where(broker => broker.Rack is null).MinBy(broker => broker.Id) is { } rackless)
@@ -35,7 +45,7 @@ internal static class MoveChecks
             yield return $"the replication factor {group.Key} of {Wording.List(group.Select(each => each.Name.Topic).Distinct())} needs "
                 + $"{Wording.Count(group.Key, "broker")}, but the plan can use only {group.Min(planner.CountCandidates)}"
                 + (closed.Count > 0 ? $" (cordoned or without a working log directory: {string.Join(", ", closed)})" : "")
-                + ": add a broker, or choose a lower factor with 'barnabas cluster reassign TOPIC --replication-factor N'";
+                + $": add a broker{SuggestLowerFactor(cluster, brokers, [.. group.Select(each => each.Name.Topic).Distinct()])}";
         }
     }
 
@@ -85,7 +95,7 @@ internal static class MoveChecks
                 ? $"cannot read {MinIsrKey} of {topic.Key}: lowering the replication factor needs DescribeConfigs on the topic"
             : topic.Min() < minIsr
                 ? $"{topic.Key} would have {Wording.Count(topic.Min(), "replica")}, but its {MinIsrKey} is {minIsr}: first run "
-                    + $"'barnabas config set topic {topic.Key} {MinIsrKey}={topic.Min()}'"
+                    + new ShellCommand("config set", "topic", topic.Key, $"{MinIsrKey}={topic.Min()}")
             : null);
         plan = plan with { Problems = [.. plan.Problems, .. problems.OfType<string>()] };
         return limits.BytesPerSecond is { } rate
@@ -103,6 +113,23 @@ internal static class MoveChecks
         var view = await admin.Calls.GetMetadataAsync(missing, admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
         return missing.Count(topic => view.Topics[topic].Error == ErrorCode.TopicAuthorizationFailed) is > 0 and var hidden
             ? $"the cluster has {Wording.Count(hidden, "topic")} that this principal may not see: it needs Describe on every topic" : null;
+    }
+
+    private static string SuggestLowerFactor(ClusterSnapshot cluster, IReadOnlyList<PlannedBroker> brokers, string[] topics)
+    {
+        var open = brokers.Where(broker => broker.AcceptsReplicas).Select(broker => broker.Id).Order().ToList();
+        if (open.Count == 0)
+        {
+            return "";
+        }
+
+        // The controller restores the replicas of internal topics on every running broker that is not cordoned.
+        var hasInternal = cluster.Topics.Any(topic => topic.IsInternal && topics.Contains(topic.Name));
+        var cordons = cluster.LiveBrokers.Except(open).Where(id => hasInternal && cluster.GetOpenDirs(id).Count > 0).Order()
+            .Select(id => new ShellCommand("config set", "broker", $"{id}", $"{LeavingNodes.CordonKey}=*"));
+        var reassign = new ShellCommand("cluster reassign", topics).With("--replication-factor", open.Count)
+            .With("--to", string.Join(',', open));
+        return $", or lower the factor with {string.Join(" and then ", cordons.Append(reassign))}";
     }
 
     private static string? CheckDirectory(ClusterSnapshot cluster, int broker, string path, long bytes)

@@ -50,8 +50,12 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
     public MovePlan Reassign(IReadOnlyCollection<TopicPartition> partitions, IReadOnlyList<int>? brokers, int? factor)
     {
         var selected = partitions.ToHashSet();
+
+        // A lower factor needs no new replica, so it drops those on brokers that are down instead of waiting for them.
+        var isLowering = partitions.All(partition => cluster.GetTargetReplicas(partition).Count >= factor);
+        IReadOnlyList<int> all = isLowering ? [.. cluster.LiveBrokers.Order()] : cluster.BrokerIds;
         return Place(
-            partitions, brokers ?? cluster.BrokerIds, factor, brokers is null ? BalanceGoal.RequiredMoves : BalanceGoal.EvenCounts,
+            partitions, brokers ?? all, factor, brokers is null ? BalanceGoal.RequiredMoves : BalanceGoal.EvenCounts,
             move => selected.Contains(move.Partition) && move.To.Count == (factor ?? move.To.Count)
                 && (brokers is null || move.To.All(brokers.Contains)));
     }
@@ -94,7 +98,7 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
         var problems = MoveChecks.CheckBrokers(cluster, brokerIds).ToList();
         if (problems.Count == 0)
         {
-            problems.AddRange(MoveChecks.CheckPlacement(planner, brokers, partitions));
+            problems.AddRange(MoveChecks.CheckPlacement(cluster, planner, brokers, partitions));
         }
 
         if (problems.Count > 0)

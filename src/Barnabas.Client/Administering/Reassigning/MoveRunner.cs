@@ -39,6 +39,8 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
     /// <exception cref="BarnabasException">The cluster rejects a cancellation.</exception>
     public static async Task CancelAsync(Admin admin, MovePlan running, CancellationToken cancellationToken)
     {
+        var throttle = new MoveThrottle(admin);
+        await throttle.AdoptAsync(running, cancellationToken).ConfigureAwait(false);
         try
         {
             var partitions = running.Moves.Select(move => move.Partition).Where(running.Cluster.Reassignments.ContainsKey);
@@ -50,16 +52,20 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
             // These moves have completed meanwhile.
         }
 
-        foreach (var (move, broker) in running.Moves.SelectMany(move => move.LogDirs.Keys.Except(move.Adding), (move, id) => (move, id)))
-        {
-            if (running.Cluster.Replicas.FindPath(move.Partition, broker) is { } current)
-            {
-                await admin.Replicas.MoveToLogDirAsync(broker, current, [move.Partition], cancellationToken).ConfigureAwait(false);
-            }
-        }
-
-        await new MoveThrottle(admin).ClearAsync(cancellationToken).ConfigureAwait(false);
+        await admin.Replicas.MoveToLogDirsAsync(
+            from move in running.Moves
+            from broker in move.LogDirs.Keys.Except(move.Adding)
+            let current = running.Cluster.Replicas.FindPath(move.Partition, broker)
+            where current is not null
+            select (move.Partition, broker, current),
+            cancellationToken).ConfigureAwait(false);
+        await throttle.ClearAsync(cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Returns a message for each broker that is down, and so keeps the rates that moves have set on it.</summary>
+    public static IEnumerable<string> DescribeKeptRates(MovePlan running) =>
+        running.Moves.SelectMany(move => move.From.Union(move.To)).Intersect(running.Cluster.DownBrokers).Order().Select(id =>
+            $"broker {id} is down, and keeps its throttle rates: once it runs, 'barnabas doctor' shows how to remove them");
 
     /// <summary>Completes when all moves of the plan have completed.</summary>
     /// <exception cref="BarnabasException">The plan has problems, the cluster rejects a move, or another client changed a partition of the
@@ -179,8 +185,8 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
                 cancellationToken).ConfigureAwait(false);
         }
 
-        await Task.WhenAll(moves.SelectMany(
-            move => move.LogDirs, (move, dir) => admin.Replicas.MoveToLogDirAsync(dir.Key, dir.Value, [move.Partition], cancellationToken)))
+        await admin.Replicas.MoveToLogDirsAsync(
+            moves.SelectMany(move => move.LogDirs, (move, dir) => (move.Partition, dir.Key, dir.Value)), cancellationToken)
             .ConfigureAwait(false);
         _active.AddRange(batch);
         return batch.Count;

@@ -17,13 +17,47 @@ internal sealed class MoveThrottle(Admin admin)
 
     private const char Mark = '0';
 
-    private static readonly string[] RateKeys = [LeaderRateKey, FollowerRateKey, LogDirRateKey];
-    private static readonly string[] ReplicaKeys = [LeaderReplicasKey, FollowerReplicasKey];
+    public static readonly string[] RateKeys = [LeaderRateKey, FollowerRateKey, LogDirRateKey];
+    public static readonly string[] ReplicaKeys = [LeaderReplicasKey, FollowerReplicasKey];
 
     // A broker can describe a configuration that lacks the latest change, so this instance remembers its own changes.
     private readonly HashSet<(int Broker, string Key)> _rates = [];
     private readonly Dictionary<TopicPartition, List<(string Key, string Replica)>> _replicas = [];
     private readonly HashSet<string> _topics = [];
+
+    // The throttles of kafka-reassign-partitions that ClearAsync removes too.
+    private readonly HashSet<(string Topic, string Key, string Replica)> _adoptedReplicas = [];
+    private readonly HashSet<(int Broker, string Key)> _adoptedRates = [];
+
+    /// <summary>Returns whether a rate or a partition number has the leading zero of this program's throttles.</summary>
+    public static bool IsMarked(string number) => number is [Mark, _, ..];
+
+    /// <summary>Returns the throttled replicas of topics.</summary>
+    public async Task<Dictionary<(string Topic, string Key), HashSet<string>>> ReadReplicasAsync(
+        IEnumerable<string> topics, CancellationToken cancellationToken) =>
+        (await admin.Configs.GetTopicValuesAsync(topics, ReplicaKeys, cancellationToken).ConfigureAwait(false)).ToDictionary(
+            each => each.Key,
+            each => each.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet());
+
+    /// <summary>
+    /// Takes over the throttles that <c>kafka-reassign-partitions</c> has set for running moves. That tool leaves no mark, but it throttles
+    /// exactly the old replicas as leaders and the new ones as followers.
+    /// </summary>
+    public async Task AdoptAsync(MovePlan running, CancellationToken cancellationToken)
+    {
+        var lists = await ReadReplicasAsync(running.Moves.Select(move => move.Partition.Topic), cancellationToken).ConfigureAwait(false);
+        foreach (var move in running.Moves.Where(move => move.Adding.Any()))
+        {
+            var replicas = GetThrottledReplicas(move).Select(each => (move.Partition.Topic, each.Key, each.Replica)).ToList();
+            if (replicas.TrueForAll(each => lists.GetValueOrDefault((each.Topic, each.Key)) is { } list
+                && list.Contains(each.Replica) && !list.Contains(Mark + each.Replica)))
+            {
+                _adoptedReplicas.UnionWith(replicas);
+                _adoptedRates.UnionWith(
+                    GetRateKeys([move], running.Cluster.LiveBrokers).SelectMany(keys => keys, (keys, key) => (keys.Key, key)));
+            }
+        }
+    }
 
     /// <summary>Adds a problem for each rate of the operator that would override a lower one, and a note for each other.</summary>
     /// <exception cref="BarnabasException">The principal may not describe the brokers' configuration.</exception>
@@ -69,9 +103,7 @@ internal sealed class MoveThrottle(Admin admin)
         var lists = await ReadReplicasAsync(copying.Select(move => move.Partition.Topic), cancellationToken).ConfigureAwait(false);
         foreach (var move in copying)
         {
-            // Any of the current replicas can become the leader during the move.
-            var replicas = move.From.Union(move.To).Select(id =>
-                (Key: move.From.Contains(id) ? LeaderReplicasKey : FollowerReplicasKey, Replica: $"{move.Partition.Partition}:{id}"));
+            var replicas = GetThrottledReplicas(move);
             _replicas[move.Partition] = [.. replicas.Where(each => lists.GetValueOrDefault((move.Partition.Topic, each.Key)) is not { } list
                 || list.Contains(Mark + each.Replica) || !(list.Contains("*") || list.Contains(each.Replica)))];
             _topics.Add(move.Partition.Topic);
@@ -95,7 +127,8 @@ internal sealed class MoveThrottle(Admin admin)
             var obsolete = list.Where(item => IsMarked(item.Split(':')[0])
                     && int.TryParse(item.Split(':')[0], CultureInfo.InvariantCulture, out var number)
                     && !running.Contains(new(topic, number)))
-                .SelectMany(item => new[] { item, item[1..] }).ToList();
+                .SelectMany(item => new[] { item, item[1..] })
+                .Union(list.Where(item => _adoptedReplicas.Contains((topic, key, item)))).ToList();
             if (obsolete.Count > 0 || (list.Count == 0 && _topics.Contains(topic)))
             {
                 var operation = list.IsSubsetOf(obsolete) ? ConfigOperation.Delete : ConfigOperation.Subtract;
@@ -110,7 +143,9 @@ internal sealed class MoveThrottle(Admin admin)
         }
     }
 
-    private static bool IsMarked(string number) => number is [Mark, _, ..];
+    // Any of the current replicas can become the leader during the move.
+    private static IEnumerable<(string Key, string Replica)> GetThrottledReplicas(PartitionMove move) => move.From.Union(move.To)
+        .Select(id => (move.From.Contains(id) ? LeaderReplicasKey : FollowerReplicasKey, $"{move.Partition.Partition}:{id}"));
 
     private static IEnumerable<IGrouping<int, string>> GetRateKeys(IEnumerable<PartitionMove> moves, IReadOnlySet<int> liveBrokers) =>
         moves.SelectMany(move => (move.Adding.Any() ? move.From.Union(move.To) : [])
@@ -124,7 +159,8 @@ internal sealed class MoveThrottle(Admin admin)
         try
         {
             var rates = await ReadRatesAsync(broker, cancellationToken).ConfigureAwait(false);
-            var own = RateKeys.Where(key => rates.TryGetValue(key, out var rate) ? IsMarked(rate) : _rates.Contains((broker, key)));
+            var own = RateKeys.Where(key => _adoptedRates.Contains((broker, key))
+                || (rates.TryGetValue(key, out var rate) ? IsMarked(rate) : _rates.Contains((broker, key))));
             await AlterAsync(ConfigResource.Broker(broker), own.Select(key => (key, ConfigOperation.Delete, "")), cancellationToken)
                 .ConfigureAwait(false);
         }
@@ -139,12 +175,6 @@ internal sealed class MoveThrottle(Admin admin)
         (await admin.Configs.DescribeAsync(ConfigResource.Broker(broker), cancellationToken).ConfigureAwait(false))
             .SelectMany(entry => entry.Synonyms).Where(each => each.Source == ConfigSource.Broker && RateKeys.Contains(each.Name))
             .DistinctBy(each => each.Name).ToDictionary(each => each.Name, each => each.Value ?? "");
-
-    private async Task<Dictionary<(string Topic, string Key), HashSet<string>>> ReadReplicasAsync(
-        IEnumerable<string> topics, CancellationToken cancellationToken) =>
-        (await admin.Configs.GetTopicValuesAsync(topics, ReplicaKeys, cancellationToken).ConfigureAwait(false)).ToDictionary(
-            each => each.Key,
-            each => each.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet());
 
     private Task ChangeReplicasAsync(IEnumerable<PartitionMove> moves, ConfigOperation operation, CancellationToken cancellationToken) =>
         Task.WhenAll(moves.GroupBy(move => move.Partition.Topic).Select(topic => AlterAsync(

@@ -13,19 +13,30 @@ namespace Barnabas.Client.Administering.Statistics;
 internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
 {
     private const sbyte ReadCommitted = 1;
+    private const long NoOffset = -1;
 
     private readonly ConcurrentDictionary<int, MissingNode> _missing = new();
 
-    public async Task<GroupBacklogs> RunAsync(IReadOnlyCollection<string> ids)
+    public async Task<GroupBacklogs> RunAsync(IReadOnlyCollection<string> ids, IReadOnlyCollection<string> assigned)
     {
         // A coordinator that is down must leave time for the groups of the other coordinators.
         var groups = await new CommittedOffsetsQuery(calls, GetShare(0.5), OnFailure).RunAsync([.. ids.Distinct()]).ConfigureAwait(false);
         var positions = groups.SelectMany(group => group.Partitions).Distinct().ToArray();
-        var results = (await ReadPositionsAsync(positions).ConfigureAwait(false)).ToDictionary(each => (each.Partition, each.Committed));
+        var results = (await ReadPositionsAsync(positions, assigned).ConfigureAwait(false))
+            .ToDictionary(each => (each.Partition, each.Committed));
+
+        // Most consumers commit nothing for an empty partition, and it has no lag.
+        var filled = results.Values.Where(each => each is { Committed: NoOffset, Records: not 0 })
+            .ToLookup(each => each.Partition.Topic, each => each.Partition);
         return new GroupBacklogs(
             groups.ToDictionary(group => group.Id, group => group with
             {
                 Partitions = [.. group.Partitions.Select(each => results[(each.Partition, each.Committed)])],
+                Uncommitted = group.Unknown != UnknownReason.None ? [] :
+                [
+                    .. group.Partitions.Select(each => each.Partition.Topic).Union(assigned).SelectMany(topic => filled[topic])
+                        .Except(group.Partitions.Select(each => each.Partition)),
+                ],
             }),
             [.. _missing.Values.OrderBy(node => node.NodeId)]);
     }
@@ -68,9 +79,11 @@ internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
         return reason;
     }
 
-    private async Task<IEnumerable<PartitionBacklog>> ReadPositionsAsync(PartitionBacklog[] positions)
+    /// <summary>Returns the positions, and one with <see cref="NoOffset"/> for each partition of these and other topics.</summary>
+    private async Task<IEnumerable<PartitionBacklog>> ReadPositionsAsync(PartitionBacklog[] positions, IEnumerable<string> otherTopics)
     {
-        if (positions.Length == 0)
+        string[] topics = [.. positions.Select(each => each.Partition.Topic).Union(otherTopics)];
+        if (topics.Length == 0)
         {
             return [];
         }
@@ -78,8 +91,7 @@ internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
         ClusterView view;
         try
         {
-            view = await calls.GetMetadataAsync([.. positions.Select(each => each.Partition.Topic).Distinct()], deadline)
-                .ConfigureAwait(false);
+            view = await calls.GetMetadataAsync(topics, deadline).ConfigureAwait(false);
         }
         catch (BarnabasException error)
         {
@@ -93,7 +105,10 @@ internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
                 (found.Leader, found.Leader < 0 ? UnknownReason.NoLeader : UnknownReason.None),
             _ => (-1, UnknownReason.NotFound),
         };
-        var results = await Task.WhenAll(positions.GroupBy(each => Route(each.Partition)).Select(led => led.Key.Leader < 0
+        var all = positions.Concat(topics.SelectMany(
+            topic => Enumerable.Range(0, view.Topics[topic].Partitions.Length),
+            (topic, i) => new PartitionBacklog(new(topic, i), NoOffset)));
+        var results = await Task.WhenAll(all.GroupBy(each => Route(each.Partition)).Select(led => led.Key.Leader < 0
             ? Task.FromResult(AsUnknown(led, led.Key.Unknown)) : ReadFromLeaderAsync(led.Key.Leader, [.. led], view)))
             .ConfigureAwait(false);
         return results.SelectMany(each => each);
@@ -121,7 +136,8 @@ internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
             return Coverage.GetReason(start.Error != ErrorCode.None ? start.Error : end.Error) is not UnknownReason.None and var reason
                 ? position with { Unknown = reason } : position with { Start = start.Offset, End = end.Offset };
         });
-        var search = new UnreadRecordSearch(bounded);
+        var search = new UnreadRecordSearch(bounded.Where(each => each.Committed != NoOffset));
+        var logs = bounded.Where(each => each.Committed == NoOffset);
         try
         {
             while (search.CreateRequest(view) is { } request)
@@ -131,11 +147,11 @@ internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
                     .ConfigureAwait(false), view);
             }
 
-            return search.Finish(UnknownReason.LimitReached);
+            return search.Finish(UnknownReason.LimitReached).Concat(logs);
         }
         catch (BarnabasException error)
         {
-            return search.Finish(OnFailure(leader, error));
+            return search.Finish(OnFailure(leader, error)).Concat(logs);
         }
     }
 

@@ -34,7 +34,11 @@ internal enum LagDirection
 /// <param name="Records">The lag in records, or null if it is unknown for a partition.</param>
 /// <param name="Seconds">The age of the oldest unread record, or null if it is unknown for a partition.</param>
 /// <param name="HasExpired">Whether records were deleted before the group read them.</param>
-internal readonly record struct TopicLagSummary(string Topic, long? Records, double? Seconds, bool HasExpired);
+internal readonly record struct TopicLagSummary(string Topic, long? Records, double? Seconds, bool HasExpired)
+{
+    /// <summary>The number of partitions that have records but no committed offset, which the lag omits.</summary>
+    public int Uncommitted { get; init; }
+}
 
 /// <summary>The lag of a group. Immutable.</summary>
 /// <param name="Id">The group ID.</param>
@@ -52,6 +56,9 @@ internal sealed record GroupLagSummary(string Id, int MemberCount, IReadOnlyList
 
     /// <summary>Whether records were deleted before the group read them.</summary>
     public bool HasExpired => Topics.Any(topic => topic.HasExpired);
+
+    /// <inheritdoc cref="TopicLagSummary.Uncommitted"/>
+    public int Uncommitted => Topics.Sum(topic => topic.Uncommitted);
 
     /// <summary>Compares the means of the two halves of the trend. A change below 10% or below one record is steady.</summary>
     public LagDirection Direction

@@ -42,10 +42,10 @@ internal sealed record Coverage(IReadOnlyList<int> Responded, IReadOnlyList<Miss
     public bool IsComplete => Missing.Count == 0;
 
     /// <summary>Whether no broker returned figures, and at least one does not serve statistics.</summary>
-    public bool IsUnsupported => HasNothingBecause(UnknownReason.NotSupported);
+    public bool IsUnsupported => Responded.Count == 0 && Missing.Any(node => node.Reason == UnknownReason.NotSupported);
 
-    /// <summary>Whether no broker returned figures, and at least one denied the request.</summary>
-    public bool IsDenied => HasNothingBecause(UnknownReason.NoPermission);
+    /// <summary>Whether a broker denied the request. Only a group's coordinator knows which topics the request covers.</summary>
+    public bool IsDenied => Missing.Any(node => node.Reason == UnknownReason.NoPermission);
 
     /// <summary>Returns the reason that corresponds to an error code.</summary>
     public static UnknownReason GetReason(ErrorCode error) => error switch
@@ -58,6 +58,4 @@ internal sealed record Coverage(IReadOnlyList<int> Responded, IReadOnlyList<Miss
         ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable => UnknownReason.NoLeader,
         _ => error.IsRetriable() ? UnknownReason.NoResponse : UnknownReason.Failed,
     };
-
-    private bool HasNothingBecause(UnknownReason reason) => Responded.Count == 0 && Missing.Any(node => node.Reason == reason);
 }

@@ -11,6 +11,9 @@ internal sealed record GroupBacklogs(IReadOnlyDictionary<string, GroupBacklog> G
 /// <param name="Unknown">The reason why the committed offsets are unknown.</param>
 internal sealed record GroupBacklog(string Id, IReadOnlyList<PartitionBacklog> Partitions, UnknownReason Unknown = UnknownReason.None)
 {
+    /// <summary>The partitions of the group's topics that may have records but have no committed offset, which the lag omits.</summary>
+    public IReadOnlyList<TopicPartition> Uncommitted { get; init; } = [];
+
     /// <summary>The total lag in records, or null if it is unknown for a partition or the group has no committed offset.</summary>
     public long? Records => Partitions.Count > 0 && Partitions.All(each => each.Records is not null)
         ? Partitions.Sum(each => each.Records) : null;

@@ -54,7 +54,7 @@ internal sealed record NodeHistory(
 
 /// <summary>The history of the cluster. Immutable.</summary>
 /// <param name="Grid">The times of the points.</param>
-/// <param name="Total">The sums over the brokers that have a value. Latencies are those of the slowest broker.</param>
+/// <param name="Total">The sums over the brokers that responded. Latencies are those of the slowest broker.</param>
 /// <param name="IsPartial">For each point, whether the total lacks a broker.</param>
 /// <param name="Nodes">Every broker by ID. A missing broker has only gaps.</param>
 /// <param name="Coverage">The brokers that responded.</param>
@@ -63,7 +63,7 @@ internal sealed record ClusterHistory(
 
 /// <summary>The history of a topic, which brokers keep for one day. Immutable.</summary>
 /// <param name="Grid">The times of the points.</param>
-/// <param name="Traffic">The sums over the brokers that have a value.</param>
+/// <param name="Traffic">The sums over the brokers that responded.</param>
 /// <param name="IsPartial">For each point, whether the sums lack a broker.</param>
 /// <param name="IsLimited">Whether a broker's series limit has caused gaps. The broker records the topic from this request on.</param>
 /// <param name="Coverage">The brokers that responded.</param>

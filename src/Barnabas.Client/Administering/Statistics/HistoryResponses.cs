@@ -12,8 +12,15 @@ internal sealed record HistoryResponses(TimeGrid Grid, IReadOnlyDictionary<int, 
         Responses.GetValueOrDefault(nodeId)?.Series.ElementAtOrDefault(series)?.Values is { } values && values.Count == Grid.Count
             ? [.. values] : CreateGaps();
 
-    /// <summary>Returns the sum of the known values of each point.</summary>
-    public double[] Sum(int series) => Combine(series, (a, b) => a + b);
+    /// <summary>Returns the sum of each point, or a gap where a broker that responded has no value, as before its last start.</summary>
+    public double[] Sum(int series) => OmitIncomplete(Combine(series, (a, b) => a + b), series);
+
+    /// <summary>Replaces the points at which a broker that responded has no value in a series with gaps.</summary>
+    public double[] OmitIncomplete(double[] points, int series)
+    {
+        var nodes = Responses.Keys.Select(id => Get(id, series)).ToArray();
+        return [.. points.Select((value, i) => nodes.Any(values => double.IsNaN(values[i])) ? double.NaN : value)];
+    }
 
     /// <summary>Returns the maximum of the known values of each point.</summary>
     public double[] Max(int series) => Combine(series, Math.Max);

@@ -23,7 +23,7 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         }
 
         var total = CreateNodeHistory(series => series is >= NodeSeries.ProduceP50Ms and <= NodeSeries.FetchP99Ms
-            ? history.Max((int)series) : history.Sum((int)series));
+            ? history.OmitIncomplete(history.Max((int)series), (int)NodeSeries.RecordsIn) : history.Sum((int)series));
         return new ClusterHistory(history.Grid, total, history.FindPartialPoints(), nodes, history.Coverage);
     }
 
@@ -95,7 +95,12 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
     /// </summary>
     public Task<GroupBacklogs> GetBacklogsAsync(
         IReadOnlyCollection<string> groups, TimeSpan timeout, CancellationToken cancellationToken = default) =>
-        new BacklogQuery(calls, new Deadline((long)timeout.TotalMilliseconds, cancellationToken)).RunAsync(groups);
+        GetBacklogsAsync(groups, [], timeout, cancellationToken);
+
+    /// <summary>Returns the exact lag of groups that also consume some topics in which they may have no committed offset.</summary>
+    public Task<GroupBacklogs> GetBacklogsAsync(
+        IReadOnlyCollection<string> groups, IReadOnlyCollection<string> assigned, TimeSpan timeout, CancellationToken cancellationToken) =>
+        new BacklogQuery(calls, new Deadline((long)timeout.TotalMilliseconds, cancellationToken)).RunAsync(groups, assigned);
 
     /// <summary>
     /// Returns all groups that have committed offsets for a topic. Their partitions have only <see cref="PartitionBacklog.Committed"/>. It
@@ -141,7 +146,10 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         get(NodeSeries.Connections));
 
     private static TopicLagSummary ToLag(DescribeStatisticsResponse.GroupTopic topic) =>
-        new(topic.Name, topic.Records < 0 ? null : topic.Records, double.IsNaN(topic.Seconds) ? null : topic.Seconds, topic.HasExpired);
+        new(topic.Name, topic.Records < 0 ? null : topic.Records, double.IsNaN(topic.Seconds) ? null : topic.Seconds, topic.HasExpired)
+        {
+            Uncommitted = topic.UncommittedPartitions,
+        };
 
     private static ClientConnection ToConnection(int nodeId, DescribeStatisticsResponse.Client each) => new()
     {

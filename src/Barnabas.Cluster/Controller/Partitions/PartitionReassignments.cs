@@ -87,7 +87,7 @@ public static class PartitionReassignments
                         + $"leader election.");
         }
 
-        var error = ReplicaPlacement.Validate(image, replicas, null);
+        var error = ReplicaPlacement.Validate(image, replicas, null, partition.Replicas.AsSpan());
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
         if (error.IsNone && !mayChangeFactor && replicas.Count != factor)
         {

@@ -36,7 +36,7 @@ public static class InternalTopicReplicas
         ControllerStateMachine stateMachine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
     {
         var image = stateMachine.Image;
-        var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !broker.IsFullyCordoned).ToList();
+        var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !ReplicaPlacement.IsCordoned(image, broker)).ToList();
         var factor = settings.GetReplicationFactor(brokers.Count);
         var (election, spread) = (new LeaderElection(image, stateMachine.Settings), new ReplicaSpread(brokers, brokers, 0));
         var allowed = brokers.Count < factor ? 0 : MaxConcurrentReassignments - topic.Partitions.Count(Reassignment.IsInProgress);

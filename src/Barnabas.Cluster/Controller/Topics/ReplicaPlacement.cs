@@ -1,7 +1,9 @@
+using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>Chooses and validates the replicas of new partitions. Stateless.</summary>
@@ -18,7 +20,7 @@ internal static class ReplicaPlacement
             return TooFewBrokers(replicationFactor, brokers.Count);
         }
 
-        brokers.RemoveAll(broker => broker.IsFullyCordoned);
+        brokers.RemoveAll(broker => IsCordoned(image, broker));
         var active = brokers.FindAll(broker => broker.IsActive);
         if (active.Count == 0)
         {
@@ -45,8 +47,18 @@ internal static class ReplicaPlacement
         + $"cannot be reached because only {brokers} broker(s) are registered or some brokers have all their log "
         + "directories cordoned.");
 
-    /// <summary>Validates the manual replica assignment of one partition.</summary>
-    public static ApiError Validate(MetadataImage image, List<int> replicas, int? replicationFactor)
+    /// <summary>
+    /// Returns whether a broker accepts no new replica. Its configuration counts too, because a broker reports its directories only with a
+    /// later heartbeat, and not while it is down.
+    /// </summary>
+    public static bool IsCordoned(MetadataImage image, BrokerImage broker)
+    {
+        var resource = new ConfigResource(ConfigKind.Broker, broker.Id.ToString(CultureInfo.InvariantCulture));
+        return broker.IsFullyCordoned || image.Configs.Find(resource, "cordoned.log.dirs")?.Trim() == "*";
+    }
+
+    /// <summary>Validates the manual replica assignment of one partition, whose replicas in <paramref name="current"/> may stay.</summary>
+    public static ApiError Validate(MetadataImage image, List<int> replicas, int? replicationFactor, ReadOnlySpan<int> current = default)
     {
         if (replicas.Count == 0)
         {
@@ -56,9 +68,15 @@ internal static class ReplicaPlacement
         var sorted = replicas.Order().ToList();
         for (var i = 0; i < sorted.Count; i++)
         {
-            if (image.Brokers.Find(sorted[i]) is null)
+            if (image.Brokers.Find(sorted[i]) is not { } broker)
             {
                 return Invalid($"The manual partition assignment includes broker {sorted[i]}, but no such broker is registered.");
+            }
+
+            if (!current.Contains(broker.Id) && IsCordoned(image, broker))
+            {
+                return Invalid($"Broker {broker.Id} accepts no new replica, because it is cordoned. Choose another broker, or remove its "
+                    + "cordoned.log.dirs.");
             }
 
             if (i > 0 && sorted[i] == sorted[i - 1])

@@ -8,7 +8,11 @@ namespace Barnabas.Cluster.Groups.Admin;
 public readonly record struct GroupPosition(string Topic, int Partition, long Offset);
 
 /// <summary>A group's type, state, member count and committed offsets, ordered by topic and partition. Immutable.</summary>
-public sealed record GroupPositions(string GroupId, string Type, string State, int MemberCount, IReadOnlyList<GroupPosition> Positions);
+public sealed record GroupPositions(string GroupId, string Type, string State, int MemberCount, IReadOnlyList<GroupPosition> Positions)
+{
+    /// <summary>The topics that the members consume, with or without a committed offset.</summary>
+    public IReadOnlyList<string> ConsumedTopics { get; init; } = [];
+}
 
 /// <summary>
 /// Lists one coordinator's groups with their committed offsets, for monitoring. Created on any thread, then owned by the coordinator's
@@ -33,7 +37,10 @@ public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>>
                 }
             }
 
-            groups.Add(new GroupPositions(group.Id, group.Type, group.StateName, group.MemberCount, positions));
+            groups.Add(new GroupPositions(group.Id, group.Type, group.StateName, group.MemberCount, positions)
+            {
+                ConsumedTopics = [.. group.ConsumedTopics],
+            });
         }
 
         Response = groups;

@@ -320,6 +320,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <inheritdoc/>
     public override bool Subscribes(string topic) => HasConsumers && (SubscribedTopics is null || SubscribedTopics.Contains(topic));
 
+    /// <inheritdoc/>
+    public override IEnumerable<string> ConsumedTopics => IsEmpty ? [] : SubscribedTopics ?? [];
+
     private void CancelTimers()
     {
         JoinTimer?.Cancel();

@@ -77,6 +77,9 @@ internal sealed class ConsumerGroup(string id) : HeartbeatGroup<ConsumerMember, 
         Find(memberId) is { } member && (member.Assigned.Find(partition) ?? member.Revoking.Find(partition))?.Epoch <= memberEpoch;
 
     /// <inheritdoc/>
+    public override IEnumerable<string> ConsumedTopics => _topicMembers.Keys.Union(_patterns.Values.SelectMany(each => each.Topics));
+
+    /// <inheritdoc/>
     public override bool Subscribes(string topic)
     {
         if (_topicMembers.ContainsKey(topic))

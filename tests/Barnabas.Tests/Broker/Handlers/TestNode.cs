@@ -127,6 +127,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>The port of the first broker listener.</summary>
     public int Port => _node!.ClientAddresses[0].Port;
 
+    /// <summary>The address of <c>barnabas.http.listen</c>.</summary>
+    public IPEndPoint? HttpEndPoint => _node!.HttpEndPoint;
+
     /// <summary>Connects to one of the broker listeners, by default the first.</summary>
     public TestClient Connect(int listener = 0) => new(new IPEndPoint(IPAddress.Loopback, _node!.ClientAddresses[listener].Port));
 

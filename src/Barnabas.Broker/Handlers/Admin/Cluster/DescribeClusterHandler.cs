@@ -70,7 +70,7 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
     private void AddControllers(DescribeClusterResponse response)
     {
         var status = context.Quorum.Status;
-        response.ControllerId = status.LeaderId;
+        response.ControllerId = status.ActiveControllerId;
         foreach (var voter in status.Voters.Voters)
         {
             if (voter.Endpoints is [var endpoint, ..])

@@ -1,9 +1,9 @@
+using System.Globalization;
 using System.Text;
-using Barnabas.WebConsole.Ui;
 
-namespace Barnabas.WebConsole;
+namespace Barnabas.Client.Administering;
 
-/// <summary>A <c>barnabas</c> command line that a visitor can paste into a shell. Immutable.</summary>
+/// <summary>A <c>barnabas</c> command line that a user can paste into a shell. Immutable.</summary>
 /// <param name="Name">The command, such as <c>topic create</c>.</param>
 /// <param name="Arguments">The positional arguments.</param>
 internal sealed record ShellCommand(string Name, params string[] Arguments)
@@ -34,12 +34,19 @@ internal sealed record ShellCommand(string Name, params string[] Arguments)
         return string.Join(' ', words.Select(Quote).Prepend($"barnabas {Name}"));
     }
 
+    /// <summary>Formats the command for a message that recommends it.</summary>
+    public override string ToString() => $"'{Format([])}'";
+
     /// <summary>Quotes a word for a POSIX shell. Invisible characters become escapes, so that the word is what it appears to be.</summary>
     public static string Quote(string word) =>
         word.Length > 0 && word.All(character => char.IsAsciiLetterOrDigit(character) || "-_.,:=/@+".Contains(character)) ? word
-        : word.EnumerateRunes().All(VisibleText.IsPrintable) ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
+        : word.EnumerateRunes().All(IsPrintable) ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
         : $"$'{string.Concat(word.EnumerateRunes().Select(Escape))}'";
 
-    private static string Escape(Rune rune) => VisibleText.IsPrintable(rune) && rune.Value is not ('\'' or '\\') ? $"{rune}"
+    /// <summary>Returns false for the control and bidirectional characters with which text could hide or reorder itself.</summary>
+    public static bool IsPrintable(Rune rune) => Rune.GetUnicodeCategory(rune)
+        is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
+
+    private static string Escape(Rune rune) => IsPrintable(rune) && rune.Value is not ('\'' or '\\') ? $"{rune}"
         : string.Concat(Encoding.UTF8.GetBytes($"{rune}").Select(each => $"\\x{each:x2}"));
 }

@@ -1,0 +1,69 @@
+using Barnabas.Client.Administering;
+using Barnabas.Tests.WebConsole;
+
+namespace Barnabas.Tests.App.Commands;
+
+[Trait("Category", "Slow")]
+public sealed class InternalTopicGuardTests : IAsyncLifetime
+{
+    private const string Offsets = "__consumer_offsets", Consequence = "lose their committed offsets";
+
+    private TestConsole _console = null!;
+
+    public async Task InitializeAsync()
+    {
+        _console = await TestConsole.StartAsync([]);
+        await _console.CreateGroupAsync(await _console.CreateTopicAsync(), 0);
+    }
+
+    public Task DisposeAsync() => _console.DisposeAsync();
+
+    [Fact]
+    public async Task Commands_and_aliases_reject_destructive_changes_unless_they_are_allowed()
+    {
+        string[] lines =
+        [
+            $"topic add-partitions {Offsets} -n 1", $"topic alter {Offsets} -p 2", $"topic alter {Offsets} -c cleanup.policy=delete",
+            $"config set topic {Offsets} cleanup.policy=compact,delete", $"config unset topic {Offsets} cleanup.policy",
+            $"topic delete {Offsets} --execute", $"kafka-topics --alter --topic {Offsets} --partitions 2",
+            $"kafka-topics --delete --topic {Offsets}", $"kafka-configs --alter --topic {Offsets} --add-config cleanup.policy=delete",
+        ];
+        foreach (var line in lines)
+        {
+            var result = await RunAsync(line);
+            Assert.True(result.Code == 1 && (result.Output + result.Errors).Contains(Consequence), $"{line}: {result.Errors}");
+        }
+
+        Assert.Equal(0, (await RunAsync($"config set topic {Offsets} segment.bytes=2000000")).Code);
+        Assert.Contains($"skipped the internal topic {Offsets}", (await RunAsync("kafka-topics --delete --topic .*")).Errors);
+        await AssertUnchangedAsync();
+        Assert.Equal(0, (await RunAsync($"topic delete {Offsets} --execute --allow-internal")).Code);
+    }
+
+    [Fact]
+    public async Task Console_rejects_destructive_changes()
+    {
+        using var browser = _console.CreateBrowser();
+        foreach (var page in new[] { "add-partitions", "delete-topic", "purge-topic" })
+        {
+            Assert.Contains(Consequence, (await browser.GetAsync($"{page}?topic={Offsets}")).Text);
+        }
+
+        var review = await browser.SubmitAsync($"set-topic-config?topic={Offsets}&key=cleanup.policy", "Review", ("value", "delete"));
+        Assert.Contains(Consequence, review.Text);
+        await browser.Http.PostAsync(
+            $"add-partitions?topic={Offsets}", new FormUrlEncodedContent([new("total", "2"), new("execute", "1")]));
+        await AssertUnchangedAsync();
+    }
+
+    private async Task AssertUnchangedAsync()
+    {
+        Assert.Single((await _console.Admin.Topics.DescribeAsync(Offsets)).Partitions);
+        Assert.Contains(
+            await _console.Admin.Configs.DescribeAsync(ConfigResource.Topic(Offsets)),
+            entry => entry is { Name: "cleanup.policy", Value: "compact" });
+    }
+
+    private Task<ShellResult> RunAsync(string line) =>
+        InProcessCommands.RunAsync([.. line.Split(' '), "--bootstrap-server", _console.Brokers]);
+}
