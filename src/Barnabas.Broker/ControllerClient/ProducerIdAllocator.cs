@@ -1,10 +1,12 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.ControllerClient;
 
 /// <summary>Allocates unique producer IDs from blocks that the controller assigns to this broker. Any thread may use it.</summary>
-public sealed class ProducerIdAllocator(ControllerChannel controller, int nodeId, Func<long> brokerEpoch)
+public sealed class ProducerIdAllocator(ControllerChannel controller, int nodeId, Func<long> brokerEpoch, MetadataPublisher metadata)
 {
     /// <summary>The maximum number of callers that wait for a block.</summary>
     private const int MaxWaiting = 10_000;
@@ -20,7 +22,7 @@ public sealed class ProducerIdAllocator(ControllerChannel controller, int nodeId
         var needsBlock = false;
         lock (_waiting)
         {
-            id = _next < _end ? _next++ : -1;
+            id = _next < _end && !ProducerIdBlocks.IsInEarlierRange(_next, metadata.Image) ? _next++ : -1;
             if (id < 0 && _waiting.Count < MaxWaiting)
             {
                 needsBlock = _waiting.Count == 0;

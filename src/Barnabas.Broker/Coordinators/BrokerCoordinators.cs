@@ -15,7 +15,8 @@ internal sealed class BrokerCoordinators
 {
     public BrokerCoordinators(BrokerStageDependencies dependencies)
     {
-        ProducerIds = new ProducerIdAllocator(dependencies.Admin.Controller, dependencies.Config.NodeId, dependencies.BrokerEpoch);
+        ProducerIds = new ProducerIdAllocator(
+            dependencies.Admin.Controller, dependencies.Config.NodeId, dependencies.BrokerEpoch, dependencies.Quorum.Publisher);
         Shares = CreateShareCoordinators(dependencies);
         ShareState = new ShareStateClient(Shares, dependencies.Config.NodeId, dependencies.ShareStateBrokers, dependencies.AutoTopics);
         Groups = new GroupCoordinators(

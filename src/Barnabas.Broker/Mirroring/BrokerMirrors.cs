@@ -4,6 +4,7 @@ using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
@@ -66,6 +67,20 @@ internal sealed class BrokerMirrors(
         {
             respond(new DescribeStatisticsResponse());
         }
+    }
+
+    /// <summary>Reports the cleaned offsets of those partitions that this broker leads. They need not belong to a mirror yet.</summary>
+    public DescribeStatisticsResponse DescribeCleanedOffsets(IEnumerable<DescribeStatisticsRequest.Position> partitions)
+    {
+        var reports =
+            from partition in partitions
+            let replica = broker.Logs.Replicas.Table.Find(partition.TopicId, partition.Partition)
+            where replica is { State.IsLeader: true }
+            select new DescribeStatisticsResponse.Mirrored
+            {
+                TopicId = partition.TopicId, Partition = partition.Partition, CleanedOffset = MirrorLeader.GetCleanedOffset(replica),
+            };
+        return new DescribeStatisticsResponse { Mirrors = [new() { Partitions = [.. reports] }] };
     }
 
     /// <summary>Stops fetching and synchronizing.</summary>

@@ -83,7 +83,8 @@ public static class ConfigChanges
         var error = topicId is null
             ? ClusterMinIsr.Check(stateMachine, resource, changes, values)
             : ScheduleTopics.Apply(image, resource.Name, current, values);
-        error = error.IsNone ? MirrorChanges.Apply(image.Current, stateMachine.Settings.ClusterId, resource, current, values) : error;
+        var clusterId = stateMachine.Settings.ClusterId;
+        error = error.IsNone ? MirrorChanges.Apply(image.Current, clusterId, stateMachine.NowWallMs, resource, current, values) : error;
         if (!error.IsNone)
         {
             return error;
@@ -105,6 +106,11 @@ public static class ConfigChanges
                     decision.Add(ImageRecords.CreateBackup(id, key, value));
                 }
             }
+        }
+
+        if ((current.Find(MirrorTopicSettings.SourceKey) ?? values.GetValueOrDefault(MirrorTopicSettings.SourceKey)) is not null)
+        {
+            ProducerIdBlocks.EnterClusterRange(image.Current, clusterId, decision);
         }
 
         if (topicId is not null && newTopicId is null && MirrorChanges.NeedsNewEpochs(current, values))

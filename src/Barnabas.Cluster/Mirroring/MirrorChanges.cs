@@ -1,3 +1,4 @@
+using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
@@ -12,17 +13,21 @@ namespace Barnabas.Cluster.Mirroring;
 /// </summary>
 internal static class MirrorChanges
 {
+    /// <summary>Every promoted topic stores the options, so a long list of names is left out.</summary>
+    private const int MaxOptionsLength = 2_000;
+
     /// <summary>Validates a change to a resource's settings, and removes the keys that do not belong to a topic's new state.</summary>
     /// <param name="image">The metadata, including the earlier parts of the request.</param>
     /// <param name="clusterId">This cluster's ID.</param>
+    /// <param name="nowMs">The wall-clock time.</param>
     /// <param name="resource">The resource.</param>
     /// <param name="before">The settings before the change.</param>
     /// <param name="after">The settings after the change. Each value is valid for its key.</param>
     public static ApiError Apply(
-        MetadataImage image, string clusterId, ConfigResource resource, PersistentMap<string, string> before,
+        MetadataImage image, string clusterId, long nowMs, ConfigResource resource, PersistentMap<string, string> before,
         Dictionary<string, string> after)
     {
-        var problem = resource.Kind == ConfigKind.Topic ? ApplyToTopic(image, resource.Name, before, after)
+        var problem = resource.Kind == ConfigKind.Topic ? ApplyToTopic(image, nowMs, resource.Name, before, after)
             : resource == ConfigResource.ClusterDefault ? CheckMirrors(image, clusterId, before, after)
             : null;
         return problem is null ? ApiError.None : new ApiError(ErrorCode.InvalidConfig, problem);
@@ -68,14 +73,18 @@ internal static class MirrorChanges
     }
 
     private static string? ApplyToTopic(
-        MetadataImage image, string topic, PersistentMap<string, string> before, Dictionary<string, string> after)
+        MetadataImage image, long nowMs, string topic, PersistentMap<string, string> before, Dictionary<string, string> after)
     {
         var (old, next) = (Read(before.Find), Read(after.GetValueOrDefault));
+        if (old is not null && !Array.TrueForAll([NameKey, SourceKey, StateKey], after.ContainsKey))
+        {
+            return Detach(image, topic, old, after);
+        }
+
         if (next is null)
         {
-            return old is not null ? $"The mirror keys of '{topic}' cannot be removed. To make the topic writable, promote it."
-                : after.Keys.Any(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal))
-                    ? $"A mirror topic needs {NameKey}, {StateKey}, and {SourceKey} as CLUSTER_ID/TOPIC_ID."
+            return after.Keys.Any(IsMirrorKey)
+                ? $"A mirror topic needs {NameKey}, {StateKey}, and {SourceKey} as CLUSTER_ID/TOPIC_ID."
                 : null;
         }
 
@@ -97,7 +106,50 @@ internal static class MirrorChanges
             after.Remove(key);
         }
 
+        if (!next.IsReadOnly && old is { IsReadOnly: true })
+        {
+            RecordPromotion(image, nowMs, next.Mirror, after);
+        }
+
         return existing is null ? null : CheckOffsets(topic, existing.Partitions.Length, old, Read(after.GetValueOrDefault)!);
+    }
+
+    private static bool IsMirrorKey(string key) => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal);
+
+    private static string? FindMirrorKey(MetadataImage image, string mirror, string key) =>
+        image.Configs.Find(ConfigResource.ClusterDefault, MirrorKeys.GetBrokerKey(mirror, key));
+
+    private static string? Detach(MetadataImage image, string topic, MirrorTopicSettings old, Dictionary<string, string> after)
+    {
+        if (old.IsReadOnly)
+        {
+            return $"The mirror keys of '{topic}' cannot be removed. To make the topic writable, promote it.";
+        }
+
+        if (FindMirrorKey(image, old.Mirror, MirrorKeys.BootstrapServers) is not null)
+        {
+            return $"The mirror keys of '{topic}' cannot be removed while the mirror '{old.Mirror}' exists. "
+                + $"Run 'barnabas mirror delete {old.Mirror} --detach'.";
+        }
+
+        after.Keys.Where(IsMirrorKey).ToList().ForEach(key => after.Remove(key));
+        return null;
+    }
+
+    // The principal of a failback may read a topic's keys, but usually not the cluster's. An older controller rejects these keys, so the
+    // synchronizer cannot set them.
+    private static void RecordPromotion(MetadataImage image, long nowMs, string mirror, Dictionary<string, string> after)
+    {
+        after[PromotedMsKey] = Math.Max(0, nowMs).ToString(CultureInfo.InvariantCulture);
+        var options = SettingList.Format(
+            from key in MirrorKeys.OptionKeys
+            let value = FindMirrorKey(image, mirror, key)
+            where value is not null
+            select KeyValuePair.Create(key, value.Trim()));
+        if (options.Length <= MaxOptionsLength)
+        {
+            after[OptionsKey] = options;
+        }
     }
 
     private static string? CheckTransition(string topic, MirrorState? from, MirrorState to) => (from, to) switch
@@ -115,7 +167,7 @@ internal static class MirrorChanges
 
     private static string? CheckCanJoin(MetadataImage image, string topic, string mirror) =>
         TopicNames.IsInternal(topic) ? $"The internal topic '{topic}' cannot be a mirror topic."
-        : image.Configs.Find(ConfigResource.ClusterDefault, MirrorKeys.GetBrokerKey(mirror, MirrorKeys.BootstrapServers)) is null
+        : FindMirrorKey(image, mirror, MirrorKeys.BootstrapServers) is null
             ? $"The mirror '{mirror}' does not exist. Create it first."
         : null;
 
@@ -124,16 +176,25 @@ internal static class MirrorChanges
         ReasonKey => to is MirrorState.Failed or MirrorState.Promoting or MirrorState.Promoted,
         ForcedKey => to is MirrorState.Promoting or MirrorState.Promoted,
 
-        // The leaders may fetch until they see the state promoting, so an end from the same request would be too low.
-        EndsKey => to is MirrorState.Truncating or MirrorState.Promoted || (to, from) is (MirrorState.Promoting, MirrorState.Promoting),
-        PromotedEndsKey => to is MirrorState.Promoted,
+        // The leaders may fetch until they see the state promoting, so an end from the same request would be too low. An interrupted
+        // demotion needs the ends of the promotion.
+        EndsKey => to is MirrorState.Truncating or MirrorState.Promoted
+            || (from, to) is (MirrorState.Promoting, MirrorState.Promoting)
+                or (MirrorState.Promoted or MirrorState.Paused, MirrorState.Paused),
+        PromotedEndsKey or PromotedMsKey or OptionsKey => to is MirrorState.Promoted,
         CaughtUpKey => to is not MirrorState.Promoted,
         _ => true,
     };
 
     private static string? CheckOffsets(string topic, int partitions, MirrorTopicSettings? old, MirrorTopicSettings next)
     {
-        var hasEnds = old is { Ends.Count: > 0 } && next.State is MirrorState.Truncating or MirrorState.Promoting or MirrorState.Promoted;
+        if (next.State == MirrorState.Paused)
+        {
+            return null;
+        }
+
+        var hasEnds = old is { Ends.Count: > 0, State: not MirrorState.Paused }
+            && next.State is MirrorState.Truncating or MirrorState.Promoting or MirrorState.Promoted;
         if (hasEnds && (!next.Ends.SequenceEqual(old!.Ends) || (!old.IsReadOnly && !next.PromotedEnds.SequenceEqual(old.PromotedEnds))))
         {
             return $"The stored end offsets of '{topic}' cannot be changed.";

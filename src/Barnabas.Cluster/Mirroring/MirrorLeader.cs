@@ -36,19 +36,21 @@ public sealed class MirrorLeader
     /// <summary>Whether the log still has records that a failback removes.</summary>
     internal bool MustTruncate => Settings is { State: MirrorState.Truncating } settings && Log.LogEndOffset > settings.GetEnd(Index);
 
-    /// <summary>
-    /// The offset from which no record can have replaced an earlier one, or -1. The cleaner records its progress only after a whole run, so
-    /// every sealed segment of a compacted topic counts.
-    /// </summary>
-    internal long CleanedOffset => Math.Max(
-        _replica.View.FirstDirtyOffset,
-        _replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) ? _replica.View.ActiveSegmentOffset : -1);
+    /// <inheritdoc cref="GetCleanedOffset"/>
+    internal long CleanedOffset => GetCleanedOffset(_replica);
 
     private MirrorTopicSettings? Settings => _replica.State.Config.Mirror;
 
     private PartitionLog Log => _replica.Log;
 
     private int Index => _replica.Partition.Partition;
+
+    /// <summary>
+    /// Returns the offset from which no record can have replaced an earlier one, or -1. The cleaner records its progress only after a whole
+    /// run, so every sealed segment of a compacted topic counts. Thread-safe.
+    /// </summary>
+    public static long GetCleanedOffset(Replica replica) => Math.Max(
+        replica.View.FirstDirtyOffset, replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) ? replica.View.ActiveSegmentOffset : -1);
 
     /// <summary>Returns the partition's status, or null unless this node leads it and the topic is read-only. Call on the shard.</summary>
     public DescribeStatisticsResponse.Mirrored? Describe()

@@ -11,8 +11,21 @@ public static class MirrorKeys
         Groups = "groups", Acls = "acls", OwnRetention = "own.retention", Paused = "paused", MaxBytesPerSecond = "max.bytes.per.second",
         SyncIntervalMs = "sync.interval.ms", Connections = "connections";
 
+    /// <summary>
+    /// Continues with a dot and the name of a topic that is copied again. Its value is a <see cref="SettingList"/> of the topic's former
+    /// overrides and its <see cref="ReplicationFactor"/>.
+    /// </summary>
+    public const string TopicSettings = "topic.settings";
+
+    /// <summary>The entry of <see cref="TopicSettings"/> that is not a topic key.</summary>
+    public const string ReplicationFactor = "replication.factor";
+
     /// <summary>The length limit of a mirror's name.</summary>
     public const int MaxNameLength = 64;
+
+    /// <summary>The keys that decide what a mirror copies, and that the mirror in the other direction inherits.</summary>
+    public static IReadOnlyList<string> OptionKeys { get; } =
+        [Topics, Exclude, Groups, Acls, OwnRetention, MaxBytesPerSecond, SyncIntervalMs, Connections];
 
     /// <summary>The Java client's keys that a mirror accepts for its connections to the source.</summary>
     public static IReadOnlyList<string> ConnectionKeys { get; } =

@@ -15,7 +15,8 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
         ReasonKey = "barnabas.mirror.reason", ForcedKey = "barnabas.mirror.forced", EndsKey = "barnabas.mirror.ends",
         PromotedEndsKey = "barnabas.mirror.promoted.ends", CaughtUpKey = "barnabas.mirror.caught.up.ms",
         FailbacksKey = "barnabas.mirror.failbacks", LastLagKey = "barnabas.mirror.last.lag",
-        LastContactKey = "barnabas.mirror.last.contact.ms";
+        LastContactKey = "barnabas.mirror.last.contact.ms", PromotedMsKey = "barnabas.mirror.promoted.ms",
+        OptionsKey = "barnabas.mirror.options";
 
     /// <summary>An offset takes at most 20 characters, and a value at most 32,767.</summary>
     private const int OffsetsPerKey = 1_500;
@@ -44,6 +45,12 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
     /// <summary>The milliseconds from the source's last response to the start of the latest promotion, or -1.</summary>
     public long LastContactMs { get; init; } = -1;
 
+    /// <summary>The time of the promotion in milliseconds since the Unix epoch, or 0 if it is unknown.</summary>
+    public long PromotedMs { get; init; }
+
+    /// <summary>A <see cref="SettingList"/> of the mirror's options at the promotion, or null if they are unknown.</summary>
+    public string? Options { get; init; }
+
     /// <summary>Whether clients cannot write to the topic.</summary>
     public bool IsReadOnly => State != MirrorState.Promoted;
 
@@ -67,6 +74,8 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
                 Failbacks = int.TryParse(find(FailbacksKey), CultureInfo.InvariantCulture, out var failbacks) ? failbacks : 0,
                 LastLag = long.TryParse(find(LastLagKey), CultureInfo.InvariantCulture, out var lag) ? lag : -1,
                 LastContactMs = long.TryParse(find(LastContactKey), CultureInfo.InvariantCulture, out var contactMs) ? contactMs : -1,
+                PromotedMs = long.TryParse(find(PromotedMsKey), CultureInfo.InvariantCulture, out var promotedMs) ? promotedMs : 0,
+                Options = find(OptionsKey),
             }
             : null;
 

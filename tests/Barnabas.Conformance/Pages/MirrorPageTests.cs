@@ -87,6 +87,11 @@ public sealed partial class MirrorPageTests : IDisposable
 
         Follow(Snippets.Under("docs/operate/disaster-recovery.md", "Restore the standby"));
         Assert.Equal("1\n2\n3\n6\n4\n5\n7\n", _runner.Run("barnabas consume orders --from start -n 7 -b $STANDBY"));
+
+        _runner.Run("barnabas mirror promote dr --force --execute -b $STANDBY");
+        Follow(Snippets.Under("docs/operate/disaster-recovery.md", "Undo a promotion"));
+        _runner.Run("barnabas mirror promote dr --force --execute -b $STANDBY");
+        Follow(Snippets.Under("docs/operate/disaster-recovery.md", "End a migration"));
     }
 
     // The width of a column depends on the length of a port or a duration.

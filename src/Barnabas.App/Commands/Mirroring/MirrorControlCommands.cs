@@ -37,11 +37,17 @@ internal static class MirrorControlCommands
             var mirrors = new MirrorAdmin(admin);
             var mirror = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
             PlanOutput.Reject(mirror.Topics.Select(FindFailbackProblem));
+            var isPromoted = mirror.Topics.Count > 0 && mirror.Topics.All(topic => topic.State == MirrorState.Promoted);
+            PlanOutput.Reject(isPromoted && !mirror.Definition.IsPaused ? $"all topics are promoted; {GetDemotionAdvice(mirror)}" : null);
             var failed = mirror.Topics.Where(topic => topic.Settings.State == MirrorState.Failed).Select(topic => topic.Name).ToList();
             await mirrors.SetStateAsync(failed, MirrorState.Mirroring, _ => [], token).ConfigureAwait(false);
             await mirrors.SetAsync(mirror.Name, MirrorKeys.Paused, null, token).ConfigureAwait(false);
             Console.Error.WriteLine($"resumed mirror {mirror.Name}"
                 + (failed.Count == 0 ? "" : $"; it retries {Wording.List(failed)}, which fails again if the cause persists"));
+            if (mirror.Topics.Any(topic => topic.State == MirrorState.Promoted))
+            {
+                Console.Error.WriteLine($"Note: promoted topics do not follow the source; {GetDemotionAdvice(mirror)}");
+            }
         });
     }
 
@@ -70,24 +76,49 @@ internal static class MirrorControlCommands
     public static Command CreateDeleteCommand()
     {
         var (name, execute) = (MirrorCommands.CreateNameArgument(), AdminCommand.CreateExecuteOption());
-        const string Description = "Delete a mirror whose topics are all promoted or deleted. The topics are kept";
-        return AdminCommand.Create("delete", Description, [name, execute], async (admin, parsed, token) =>
+        var detach = new Option<bool>("--detach")
         {
-            var mirrors = new MirrorAdmin(admin);
-            var mirror = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
-            PlanOutput.Reject(mirror.Topics.Select(FindFailbackProblem));
-            var active = mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).Select(topic => topic.Name).ToList();
+            Description = "Also remove the mirror keys of the topics, which ends a migration and excludes a failback. It also works after "
+                + "the mirror was deleted",
+        };
+        const string Description = "Delete a mirror whose topics are all promoted or deleted. The topics are kept";
+        return AdminCommand.Create("delete", Description, [name, detach, execute], async (admin, parsed, token) =>
+        {
+            var (mirrors, mirror, detaches) = (new MirrorAdmin(admin), parsed.GetValue(name)!, parsed.GetValue(detach));
+            var topics = (await mirrors.FindTopicsAsync(await admin.Topics.ListAsync(token).ConfigureAwait(false), token)
+                .ConfigureAwait(false)).FindAll(topic => topic.Settings.Mirror == mirror);
+            var definition = detaches && topics.Count > 0
+                ? (await mirrors.ListAsync(token).ConfigureAwait(false)).Find(each => each.Name == mirror)
+                : await mirrors.FindAsync(mirror, token).ConfigureAwait(false);
+            PlanOutput.Reject(topics.Select(FindFailbackProblem));
+            var active = topics.Where(topic => topic.State != MirrorState.Promoted).Select(topic => topic.Name).ToList();
             PlanOutput.Reject(active.Count == 0 ? null
-                : $"mirror {mirror.Name} still has {Wording.List(active)}; promote them, or pause the mirror and delete them");
-            var plan = new Table("mirror", "source", "promoted topics to keep");
-            plan.Add(mirror.Name, mirror.Definition.Source, mirror.Topics.Count);
+                : $"mirror {mirror} still has {Wording.List(active)}; promote them, or pause the mirror and delete them");
+            var plan = new Table("mirror", "source", detaches ? "promoted topics to detach" : "promoted topics to keep");
+            plan.Add(mirror, definition?.Source, topics.Count);
             if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
             {
-                await mirrors.SetAsync(mirror.Name, mirror.Definition.Keys.ToDictionary(pair => pair.Key, string? (_) => null), token)
-                    .ConfigureAwait(false);
-                Console.Error.WriteLine($"deleted mirror {mirror.Name}");
+                await DeleteAsync(admin, definition, detaches ? topics : [], token).ConfigureAwait(false);
+                Console.Error.WriteLine(
+                    $"deleted mirror {mirror}" + (detaches ? $", and detached {Wording.Count(topics.Count, "topic")}" : ""));
             }
         });
+    }
+
+    private static async Task DeleteAsync(Admin admin, MirrorDefinition? mirror, List<MirrorTopic> detached, CancellationToken token)
+    {
+        if (mirror is not null)
+        {
+            await new MirrorAdmin(admin).SetAsync(mirror.Name, mirror.Keys.ToDictionary(pair => pair.Key, string? (_) => null), token)
+                .ConfigureAwait(false);
+        }
+
+        // The controller removes the other keys together with the name.
+        var change = new Dictionary<string, string?> { [MirrorTopicSettings.NameKey] = null };
+        foreach (var topic in detached)
+        {
+            await admin.Configs.SetAsync(ConfigResource.Topic(topic.Name), change, token).ConfigureAwait(false);
+        }
     }
 
     private static MirrorTopic FindTopic(MirrorStatus mirror, string name) =>
@@ -95,14 +126,17 @@ internal static class MirrorControlCommands
             ?? throw new ArgumentException($"mirror {mirror.Name} has no topic '{name}'"
             + (NearestName.Find(name, mirror.Topics.Select(topic => topic.Name)) is { } nearest ? $"; did you mean '{nearest}'?" : ""));
 
+    private static string GetDemotionAdvice(MirrorStatus mirror) =>
+        $"to undo a promotion, run 'barnabas mirror demote {mirror.Name} --from {mirror.Definition.Source} --save FILE'";
+
     // Such a topic may have records that are not saved yet.
     private static string? FindFailbackProblem(MirrorTopic topic) => topic.Settings.State != MirrorState.Paused ? null
-        : $"the failback of topic {topic.Name} is not complete; run 'barnabas mirror failback' again";
+        : $"the failback of topic {topic.Name} is not complete; run 'barnabas mirror failback' or 'barnabas mirror demote' again";
 
     // The local topic is the only copy unless the source has one too.
     private static string? FindResyncProblem(MirrorStatus mirror, MirrorTopic topic) =>
         topic.State is MirrorState.Promoting or MirrorState.Promoted
-            ? $"topic {topic.Name} is {mirror.GetState(topic)}, so it may have records that the source lacks"
+            ? $"topic {topic.Name} is {mirror.GetState(topic)}, so it may have records that the source lacks; {GetDemotionAdvice(mirror)}"
         : FindFailbackProblem(topic) is { } problem ? problem
         : mirror.Definition.IsPaused ? $"the mirror is paused; run 'barnabas mirror resume {mirror.Name}' first"
         : mirror.Synchronizer is not { SourceClusterId.Length: > 0 } source
@@ -134,11 +168,15 @@ internal static class MirrorControlCommands
             return isCurrent ? null : status.Error ?? "the source must confirm that it has the topic";
         }, display.Show, token).ConfigureAwait(false);
 
+        var keptKey = KeptSettings.GetKey(copy.Name);
+        var kept = await KeptSettings.ReadAsync(admin, copy.Info, token).ConfigureAwait(false);
+        await mirrors.SetAsync(mirror.Name, keptKey, kept, token).ConfigureAwait(false);
         await admin.Topics.DeleteAsync(copy.Name, token).ConfigureAwait(false);
         await mirrors.WaitAsync(
             mirror.Name,
             status => status.Topics.Any(topic => topic.Name == copy.Name && topic.Info.Id != copy.Info.Id && topic.IsReported) ? null
-                : status.Error ?? MirrorAdmin.BrokersAreWorking,
+                : status.Error ?? status.FindNote(copy.Name) ?? MirrorAdmin.BrokersAreWorking,
             display.Show, token).ConfigureAwait(false);
+        await mirrors.SetAsync(mirror.Name, keptKey, null, token).ConfigureAwait(false);
     }
 }

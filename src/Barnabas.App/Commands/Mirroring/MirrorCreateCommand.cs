@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Globalization;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Base;
@@ -22,32 +20,7 @@ internal sealed class MirrorCreateCommand
 
     private readonly Argument<string> _name = new("mirror") { Description = "The name of the mirror, such as dr" };
     private readonly SourceOptions _source = new("The bootstrap servers of the source: Barnabas, or Apache Kafka 3.1 or later");
-
-    private readonly Option<string> _topics = new("--topics")
-    {
-        Description = "The topics, as regular expressions for whole names, separated by commas", HelpName = MirrorPatterns.HelpName,
-        Required = true,
-    };
-
-    private readonly Option<string?> _exclude = new("--exclude") { Description = "The topics to omit", HelpName = MirrorPatterns.HelpName };
-
-    private readonly Option<string?> _groups = new("--groups")
-    {
-        Description = "The groups whose offsets are synchronized, or '' for none. Default: all", HelpName = MirrorPatterns.HelpName,
-    };
-
-    private readonly Option<bool> _acls = new("--acls") { Description = "Copy the ACLs of the mirrored topics and groups" };
-
-    private readonly Option<bool> _ownRetention = new("--own-retention")
-    {
-        Description = "Apply this cluster's retention settings, and keep records that the source deletes",
-    };
-
-    private readonly Option<string?> _throttle = new("--throttle")
-    {
-        Description = "The bytes per second at which each broker fetches, such as 50MB. Default: no limit", HelpName = "RATE",
-    };
-
+    private readonly MirrorOptions _options = new(needsTopics: true);
     private readonly Option<bool> _allowEmpty = new("--allow-empty") { Description = "Create the mirror although no topic matches yet" };
 
     private readonly Option<bool> _replace = new("--replace")
@@ -105,13 +78,12 @@ internal sealed class MirrorCreateCommand
         }
     }
 
-    private Symbol[] GetSymbols() =>
-        [_name, _source.From, _source.Config, _topics, _exclude, _groups, _acls, _ownRetention, _throttle, _allowEmpty, _replace];
+    private Symbol[] GetSymbols() => [_name, _source.From, _source.Config, .. _options.All, _allowEmpty, _replace];
 
     private async Task RunAsync(Admin admin, ParseResult parsed, CancellationToken token)
     {
         var name = parsed.GetValue(_name)!;
-        var keys = MirrorKeys.IsValidName(name) ? ReadKeys(parsed) : throw new ArgumentException(
+        var keys = MirrorKeys.IsValidName(name) ? _options.ReadKeys(parsed) : throw new ArgumentException(
             $"'{name}' is not a name for a mirror; use up to {MirrorKeys.MaxNameLength} letters, digits, hyphens and underscores");
         var mirrors = new MirrorAdmin(admin);
         PlanOutput.Reject(await mirrors.FindUnsupportedAsync(token).ConfigureAwait(false));
@@ -119,9 +91,9 @@ internal sealed class MirrorCreateCommand
         PlanOutput.Reject(
             existing is null ? null
             : !parsed.GetValue(_replace) ? $"mirror {name} already exists; add --replace to change it"
-            : existing.HasOwnRetention && !parsed.Has(_ownRetention)
-                ? $"mirror {name} keeps records that the source has deleted; repeat {_ownRetention.Name}, or delete those records with "
-                    + $"'{_ownRetention.Name} false'"
+            : existing.HasOwnRetention && !parsed.Has(_options.OwnRetention)
+                ? $"mirror {name} keeps records that the source has deleted; repeat {_options.OwnRetention.Name}, or delete those "
+                    + $"records with '{_options.OwnRetention.Name} false'"
             : null);
 
         var connection = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
@@ -138,31 +110,13 @@ internal sealed class MirrorCreateCommand
         Console.Error.WriteLine($"{(existing is null ? "created" : "changed")} mirror {name} of {Wording.Count(topics.Count, "topic")}");
     }
 
-    private Dictionary<string, string?> ReadKeys(ParseResult parsed)
-    {
-        foreach (var option in new Option[] { _topics, _exclude, _groups })
-        {
-            MirrorPatterns.Parse(option.Name, parsed.GetValue<string?>(option.Name) ?? "");
-        }
-
-        return new()
-        {
-            [MirrorKeys.Topics] = parsed.GetValue(_topics) is var topics && MirrorKeys.SplitPatterns(topics!).Any() ? topics
-                : throw new ArgumentException($"the value of {_topics.Name} is empty; '.*' selects all topics"),
-            [MirrorKeys.Exclude] = parsed.GetValue(_exclude), [MirrorKeys.Groups] = parsed.GetValue(_groups),
-            [MirrorKeys.Acls] = parsed.GetValue(_acls) ? "true" : null,
-            [MirrorKeys.OwnRetention] = parsed.GetValue(_ownRetention) ? "true" : null,
-            [MirrorKeys.MaxBytesPerSecond] =
-                parsed.GetValue(_throttle) is { } rate ? MoveOptions.ParseRate(rate).ToString(CultureInfo.InvariantCulture) : null,
-        };
-    }
-
     // Returns the topics that the mirror will have.
     private async Task<List<string>> CheckAsync(
         Admin admin, SourceConnection connection, MirrorDefinition? existing, ParseResult parsed, CancellationToken token)
     {
-        var (source, patterns) = (connection.Source, parsed.GetValue(_topics)!);
-        var (includes, excludes) = (MirrorConfig.CompilePatterns(patterns), MirrorConfig.CompilePatterns(parsed.GetValue(_exclude) ?? ""));
+        var (source, patterns) = (connection.Source, parsed.GetValue(_options.Topics)!);
+        var includes = MirrorConfig.CompilePatterns(patterns);
+        var excludes = MirrorConfig.CompilePatterns(parsed.GetValue(_options.Exclude) ?? "");
         var topics = source.Topics.Select(topic => topic.Name).Where(topic => includes(topic) && !excludes(topic)).ToList();
         var unmatched = MirrorKeys.SplitPatterns(patterns)
             .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(MirrorConfig.CompilePatterns(pattern).Invoke))
@@ -172,13 +126,14 @@ internal sealed class MirrorCreateCommand
         var local = (await admin.Topics.ListAsync(token).ConfigureAwait(false)).IntersectBy(topics, topic => topic.Name).ToList();
         var own = (await new MirrorAdmin(admin).FindTopicsAsync(local, token).ConfigureAwait(false))
             .Where(topic => topic.Settings.Mirror == existing?.Name).Select(topic => topic.Info);
-        var (taken, copiesAcls) = (local.Except(own).Select(topic => topic.Name).ToList(), parsed.GetValue(_acls));
+        var (taken, copiesAcls) = (local.Except(own).Select(topic => topic.Name).ToList(), parsed.GetValue(_options.Acls));
         PlanOutput.Reject(
             topics.Count > 0 || parsed.GetValue(_allowEmpty) ? null
-                : $"{unmatched.FirstOrDefault() ?? $"{_exclude.Name} omits every topic"} ({_allowEmpty.Name} waits for such topics)",
+                : $"{unmatched.FirstOrDefault() ?? $"{_options.Exclude.Name} omits every topic"} "
+                    + $"({_allowEmpty.Name} waits for such topics)",
             taken.Count == 0 ? null : $"this cluster already has the topic{(taken.Count > 1 ? "s" : "")} {Wording.List(taken)}, and a "
-                + $"mirror creates its topics. Check that --brokers names the target, or add {_exclude.Name}. To reverse a promoted "
-                + "mirror, use 'barnabas mirror failback'",
+                + $"mirror creates its topics. Check that --brokers names the target, or add {_options.Exclude.Name}. To reverse a "
+                + "promoted mirror, use 'barnabas mirror failback'",
             copiesAcls ? await FindAclProblemAsync(connection.Admin, "source", token).ConfigureAwait(false) : null,
             copiesAcls ? await FindAclProblemAsync(admin, "target", token).ConfigureAwait(false) : null);
 
@@ -187,7 +142,7 @@ internal sealed class MirrorCreateCommand
             unmatched.Add($"the mirror's source was cluster {former}, not {source.ClusterId}, so its topics fail until you resync them");
         }
 
-        if (parsed.GetValue(_groups) is var groups && groups is not ""
+        if (parsed.GetValue(_options.Groups) is var groups && groups is not ""
             && !(await connection.Admin.Groups.ListAsync(token).ConfigureAwait(false))
             .Select(group => group.Id).Any(MirrorConfig.CompilePatterns(groups ?? ".*").Invoke))
         {

@@ -8,45 +8,55 @@ using Barnabas.Client.Administering.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 
-/// <summary><c>barnabas mirror failback</c>: turns the old source into a mirror of the cluster that took over. Stateless.</summary>
-internal static class MirrorFailbackCommand
+/// <summary>
+/// <c>barnabas mirror failback</c>, which turns the old source into a mirror of the cluster that took over, and <c>demote</c>, which turns
+/// promoted topics into mirrors of their source again. Immutable.
+/// </summary>
+/// <param name="fromDescription">Describes the cluster that becomes the source.</param>
+internal sealed class MirrorFailbackCommand(string fromDescription)
 {
+    private readonly Argument<string> _name = new("mirror") { Description = "The name of the mirror that was promoted" };
+    private readonly SourceOptions _source = new(fromDescription);
+    private readonly MirrorOptions _options = new(needsTopics: false);
+
+    private readonly Option<string> _save = new("--save")
+    {
+        Description = "The new file for the records that only this cluster has, as JSON lines", HelpName = "FILE", Required = true,
+    };
+
+    private readonly Option<int?> _idle = MirrorCommands.CreateIdleOption("this cluster's topics");
+    private readonly Option<string?> _format = AdminCommand.CreateFormatOption();
+    private readonly Option<bool> _execute = AdminCommand.CreateExecuteOption();
+
     public static Command CreateCommand()
     {
-        var name = new Argument<string>("mirror") { Description = "The name of the mirror that was promoted" };
-        var source = new SourceOptions("The bootstrap servers of the cluster whose topics were promoted");
-        var save = new Option<string>("--save")
-        {
-            Description = "The new file for the records that only this cluster has, as JSON lines", HelpName = "FILE", Required = true,
-        };
-        var (format, execute) = (AdminCommand.CreateFormatOption(), AdminCommand.CreateExecuteOption());
+        var command = new MirrorFailbackCommand("The bootstrap servers of the cluster whose topics were promoted");
         const string Description = "In the old source, save and remove the records that were never mirrored, and mirror the promoted "
-            + "topics back. Run it again to resume";
-        Symbol[] symbols = [name, source.From, source.Config, save, format, execute];
-        return AdminCommand.Create("failback", Description, symbols, async (admin, parsed, token) =>
+            + "topics back. Omitted options are those of the promoted mirror. Run it again to resume";
+        return AdminCommand.Create("failback", Description, command.GetSymbols(command._options.All), (admin, parsed, token) =>
         {
-            var (mirror, file) = (parsed.GetValue(name)!, new TailFile(parsed.GetValue(save)!));
-            PlanOutput.Reject(await new MirrorAdmin(admin).FindUnsupportedAsync(token).ConfigureAwait(false));
-            var remote = await source.ConnectAsync(parsed, token).ConfigureAwait(false);
-            await using var _ = remote.ConfigureAwait(false);
-            var plan = await new FailbackPlanner(admin, remote.Admin, mirror, MirrorConfig.CompilePatterns)
-                .PlanAsync(remote.Source, remote.Keys, token).ConfigureAwait(false);
-            var failback = new Failback(admin, mirror, plan);
-            PlanOutput.Reject(plan.Problems);
-            PlanOutput.Reject((await failback.FindActiveGroupsAsync(token).ConfigureAwait(false))
-                .Append(plan.Pending.Count > 0 ? file.FindProblem(mayExist: plan.HasBegun) : null));
-            await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
-            var topics = !parsed.GetValue(execute) ? plan.Pending
-                : await RunAsync(failback, new TailReader(admin, remote.Admin, token), file, token).ConfigureAwait(false);
-            CreateTable(topics, plan).Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
-            if (PlanOutput.Confirm(parsed, execute))
-            {
-                Console.Error.WriteLine($"mirror {mirror} is running; to move the clients back, promote it in this cluster");
-            }
+            var options = command._options.ReadGivenKeys(parsed);
+            return command.RunAsync(admin, parsed, planner => planner.PlanFailbackAsync(options), token);
         });
     }
 
-    private static async Task<IReadOnlyList<FailbackTopic>> RunAsync(
+    public static Command CreateDemoteCommand()
+    {
+        var command = new MirrorFailbackCommand("The bootstrap servers of the mirror's source");
+        var topics = new Option<string?>("--topics")
+        {
+            Description = "The topics to demote. Default: all", HelpName = MirrorPatterns.HelpName,
+        };
+        const string Description = "Undo a promotion: save and remove the records that were written here since, and mirror the source "
+            + "again. Run it again to resume";
+        return AdminCommand.Create("demote", Description, command.GetSymbols([topics]), (admin, parsed, token) =>
+        {
+            var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
+            return command.RunAsync(admin, parsed, planner => planner.PlanDemotionAsync(selects), token);
+        });
+    }
+
+    private static async Task<IReadOnlyList<FailbackTopic>> ExecuteAsync(
         Failback failback, TailReader reader, TailFile file, CancellationToken token)
     {
         using var display = new WaitDisplay();
@@ -69,20 +79,52 @@ internal static class MirrorFailbackCommand
 
     private static Table CreateTable(IReadOnlyList<FailbackTopic> topics, FailbackPlan plan)
     {
-        var table = new Table("topic", "unmirrored offsets", "action");
+        var table = new Table("topic", "unmirrored offsets", "older offsets to delete", "action");
         foreach (var topic in topics)
         {
-            table.Add(
-                topic.Name, topic.TailLength,
-                topic.CopyReason is { } reason ? $"save, delete and copy again, because {reason}"
-                : $"save, truncate and mirror{(topic.HasDiverged ? "; the logs differ before the point of the promotion" : "")}");
+            var action = topic.CopyReason is { } reason ? $"save, delete and copy again, because {reason}"
+                : $"save, truncate and mirror{(topic.HasDiverged ? "; the logs differ before the point of the promotion" : "")}";
+            table.Add(topic.Name, topic.TailLength, topic.DeletedLength, string.Join("; ", topic.Changes.Prepend(action)));
         }
 
         foreach (var topic in plan.Others)
         {
-            table.Add(topic, null, "mirror");
+            table.Add(topic, null, null, "mirror");
+        }
+
+        foreach (var topic in plan.Skipped)
+        {
+            table.Add(topic, null, null, "skip, because this cluster has another topic with that name");
         }
 
         return table;
+    }
+
+    private Symbol[] GetSymbols(IEnumerable<Option> own) => [_name, _source.From, _source.Config, _save, .. own, _idle, _format, _execute];
+
+    private async Task RunAsync(
+        Admin admin, ParseResult parsed, Func<FailbackPlanner, Task<FailbackPlan>> planAsync, CancellationToken token)
+    {
+        var (mirror, file) = (parsed.GetValue(_name)!, new TailFile(parsed.GetValue(_save)!));
+        PlanOutput.Reject(await new MirrorAdmin(admin).FindUnsupportedAsync(token).ConfigureAwait(false));
+        var remote = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
+        await using var _ = remote.ConfigureAwait(false);
+        var plan = await planAsync(new FailbackPlanner(admin, remote.Admin, remote.Source, mirror, MirrorConfig.CompilePatterns, token)
+        {
+            Connection = remote.Keys, IdleTime = MirrorCommands.GetIdleTime(parsed, _idle),
+        }).ConfigureAwait(false);
+        var failback = new Failback(admin, mirror, plan);
+        PlanOutput.Reject(plan.Problems);
+        PlanOutput.Reject((await failback.FindActiveGroupsAsync(token).ConfigureAwait(false))
+            .Append(plan.Pending.Count > 0 ? file.FindProblem(mayExist: plan.HasBegun) : null));
+        await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
+        Console.Error.WriteLine(Terminal.Escape($"Options: {_options.Format(new MirrorDefinition(mirror, plan.Keys))}"));
+        var topics = !parsed.GetValue(_execute) ? plan.Pending
+            : await ExecuteAsync(failback, new TailReader(admin, remote.Admin, token), file, token).ConfigureAwait(false);
+        CreateTable(topics, plan).Print(parsed.GetValue(_format), parsed.InvocationConfiguration.Output);
+        if (PlanOutput.Confirm(parsed, _execute))
+        {
+            Console.Error.WriteLine($"mirror {mirror} is running; to move the clients back, promote it in this cluster");
+        }
     }
 }

@@ -11,8 +11,6 @@ namespace Barnabas.App.Commands.Mirroring;
 /// <summary><c>barnabas mirror promote</c>: makes mirror topics writable. Stateless.</summary>
 internal static class MirrorPromoteCommand
 {
-    private const int DefaultIdleSeconds = 5;
-
     public static Command CreateCommand()
     {
         var (name, format, execute) =
@@ -22,10 +20,7 @@ internal static class MirrorPromoteCommand
             Description = "The topics to promote. Default: all", HelpName = MirrorPatterns.HelpName,
         };
         var force = new Option<bool>("--force") { Description = "Do not wait for the source. Records that are not mirrored yet are lost" };
-        var idle = new Option<int?>("--idle-seconds")
-        {
-            Description = $"For how long the source must have received no record. Default: {DefaultIdleSeconds}",
-        }.AtLeast(0);
+        var idle = MirrorCommands.CreateIdleOption("the source");
         const string Description = "Stop mirroring, and make the topics writable. Run it again to resume";
         return AdminCommand.Create("promote", Description, [name, topics, force, idle, format, execute], async (admin, parsed, token) =>
         {
@@ -34,12 +29,13 @@ internal static class MirrorPromoteCommand
             var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
             var promotion = new MirrorPromotion(mirrors, parsed.GetValue(name)!, selects)
             {
-                IsForced = parsed.GetValue(force), IdleTime = TimeSpan.FromSeconds(parsed.GetValue(idle) ?? DefaultIdleSeconds),
+                IsForced = parsed.GetValue(force), IdleTime = MirrorCommands.GetIdleTime(parsed, idle),
             };
             var status = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
             PlanOutput.Reject(promotion.Select(status).Count > 0 ? promotion.FindProblems(status)
                 : [$"mirror {status.Name} has no {(parsed.Has(topics) ? $"topic that matches '{parsed.GetValue(topics)}'" : "topics")}"]);
             await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
+            var earlier = promotion.Select(status).FindAll(topic => topic.State == MirrorState.Promoted);
             var before = status;
             if (parsed.GetValue(execute))
             {
@@ -50,11 +46,12 @@ internal static class MirrorPromoteCommand
             CreateTable(promotion.Select(status), status, parsed.GetValue(format))
                 .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
             PrintNotes(promotion, before);
+            PrintEarlierPromotions(earlier);
             if (PlanOutput.Confirm(parsed, execute))
             {
-                Console.Error.WriteLine(
-                    $"promoted {Wording.Count(promotion.Select(status).Count(topic => topic.State == MirrorState.Promoted), "topic")}; "
-                        + "restart the clients with this cluster's address");
+                var count = promotion.Select(status).Count(topic => topic.State == MirrorState.Promoted) - earlier.Count;
+                Console.Error.WriteLine(count == 0 ? "promoted 0 topics, because all were already promoted"
+                    : $"promoted {Wording.Count(count, "topic")}; restart the clients with this cluster's address");
             }
         });
     }
@@ -62,16 +59,30 @@ internal static class MirrorPromoteCommand
     private static Table CreateTable(List<MirrorTopic> topics, MirrorStatus status, string? format)
     {
         var isTable = format is null or "table";
-        var table = new Table("topic", "state", "last known lag", isTable ? "last contact" : "last contact ms", "aborted transactions");
+        string[] columns = ["topic", "state", "last known lag", isTable ? "last contact" : "last contact ms", "aborted transactions"];
+        var table = new Table(isTable ? columns : [.. columns, "promoted ms"]);
         foreach (var topic in topics)
         {
             var (lag, contactMs) = MirrorPromotion.GetLoss(topic);
-            table.Add(
+            object?[] row =
+            [
                 topic.Name, status.GetState(topic), lag, isTable ? MirrorStatusCommands.FormatDuration(contactMs) : contactMs,
-                topic.UnfinishedTransactions);
+                topic.UnfinishedTransactions,
+            ];
+            table.Add(isTable ? row : [.. row, topic.Settings.PromotedMs > 0 ? topic.Settings.PromotedMs : null]);
         }
 
         return table;
+    }
+
+    private static void PrintEarlierPromotions(List<MirrorTopic> topics)
+    {
+        if (topics.MinBy(topic => topic.Settings.PromotedMs) is { } first)
+        {
+            Console.Error.WriteLine($"Warning: {Wording.List(topics.Select(topic => topic.Name))} {(topics.Count == 1 ? "was" : "were")} "
+                + $"already promoted at {first.PromotionTime}. The figures are from that time, and this cluster lacks all records that the "
+                + "source has accepted since.");
+        }
     }
 
     // The status is the one before the promotion, because the brokers no longer report the groups of promoted topics.

@@ -81,8 +81,8 @@ internal static class AuthorizationHint
         ("schedule cancel" or "schedule commit" or "schedule rollback", _) => ["Write", "Read"],
         ("schedule create", _) => ["Create"],
         ("mirror list" or "mirror status", _) => ["DescribeConfigs", "Describe"],
-        ("mirror resync" or "mirror failback", "topic") => ["Delete", "AlterConfigs", "Read"],
-        ("mirror failback", "group") => ["Read"],
+        ("mirror resync" or "mirror failback" or "mirror demote", "topic") => ["Delete", "AlterConfigs", "Read"],
+        ("mirror failback" or "mirror demote", "group") => ["Read"],
         (_, "cluster" or "topic") when command.StartsWith("mirror ", StringComparison.Ordinal) && command != "mirror run" =>
             ["AlterConfigs", "Describe"],
         ("txn abort", "cluster") => ["Alter"],

@@ -11,8 +11,12 @@ internal static class MirrorConfigRules
     // The table is parsed on first use, so a node without mirrors does not pay for it.
     private static readonly Lazy<ConfigTable> Table = new(() => ConfigTable.Read(MirrorEntityKeys.Rows));
 
+    /// <summary>The keys that continue with a dot and any text.</summary>
+    private static readonly string[] Families = [MirrorKeys.TopicSettings];
+
     /// <summary>Returns the declaration of a key without its prefix, or null.</summary>
-    public static ConfigKey? FindKey(string key) => Table.Value.Find(key);
+    public static ConfigKey? FindKey(string key) =>
+        Table.Value.Find(Array.Find(Families, family => key.StartsWith($"{family}.", StringComparison.Ordinal)) ?? key);
 
     /// <summary>Validates a broker key that starts with <see cref="MirrorKeys.Prefix"/>, and its value.</summary>
     public static string? ValidateKey(string name, string value, bool isClusterWide)

@@ -99,6 +99,10 @@ internal static class BarnabasKeys
             For each partition, the offset below which a promoted or truncating topic has the same records as its source.
         barnabas.mirror.promoted.ends | string | null | -
             For each partition of a promoted topic, the first offset that local producers write.
+        barnabas.mirror.promoted.ms | long | 0 | - | [0,...]
+            The time of a topic's promotion, in milliseconds since the Unix epoch.
+        barnabas.mirror.options | string | null | -
+            The options that a promoted topic's mirror had at the promotion. A failback inherits them.
         barnabas.mirror.last.lag | long | -1 | - | [-1,...]
             The last known lag of a mirror topic when its promotion began, or -1 if the lag was unknown.
         barnabas.mirror.last.contact.ms | long | -1 | - | [-1,...]

@@ -112,7 +112,7 @@ internal sealed class MirrorSynchronizer
         var context = new SyncContext(_local, _source, _config, () => !_isStopped);
         new TopicTransitions(context, _groups).Run(() =>
         {
-            _transitionError = context.Result.Error;
+            _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
             if (!_isStopped)
             {
                 _transitionTimer.Set(!MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs

@@ -33,7 +33,7 @@ internal sealed record SyncContext(TargetCluster Local, SourceCluster Source, Mi
             // A rejection is expected if another request has changed the state first.
             if (topic.IsCurrent(Local.Image))
             {
-                Result.AddError($"cannot update the topic '{topic.Name}'", error);
+                Result.AddTopicError(topic.Name, "update", error);
             }
 
             done(error.IsNone);

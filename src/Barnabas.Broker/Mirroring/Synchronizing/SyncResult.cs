@@ -36,6 +36,19 @@ internal sealed class SyncResult
     public void AddError(string failure, ApiError error) =>
         AddError(error.IsNone ? null : $"{failure}: {error.Message ?? error.Error.ProtocolName()}");
 
+    /// <summary>Records the response to a change of one topic. A rejection is a note, so that it holds back only that topic.</summary>
+    public void AddTopicError(string topic, string verb, ApiError error)
+    {
+        if (error.Error.IsRetriable())
+        {
+            AddError($"cannot {verb} the topic '{topic}'", error);
+        }
+        else if (!error.IsNone)
+        {
+            AddNote(topic, $"cannot {verb} the topic: {error.Message ?? error.Error.ProtocolName()}");
+        }
+    }
+
     /// <summary>Records a note about a topic, or about the mirror if the topic is empty.</summary>
     public void AddNote(string topic, string text)
     {

@@ -5,7 +5,6 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
-using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;
 
@@ -13,15 +12,15 @@ using Settings = Dictionary<string, string?>;
 using SourceTopic = MetadataResponse.MetadataResponseTopic;
 
 /// <summary>
-/// Compares a mirror's topics with the source: creates topics, adds partitions, copies settings, and fails the topics that the source no
-/// longer has. Owned by the mirrors' loop.
+/// Compares a mirror's topics with the source: finds the topics to create and to update, and fails those that the source no longer has.
+/// Owned by the mirrors' loop.
 /// </summary>
 internal sealed class TopicSynchronizer
 {
     /// <summary>Each round takes the metadata from another source broker, so a single outdated broker cannot fail a topic.</summary>
     private const int RoundsBeforeFailure = 3;
 
-    private const int TopicsPerRequest = 100, ControllerTimeoutMs = 10_000;
+    private const int TopicsPerRequest = 100;
 
     private readonly SourceRotation _rotation = new();
     private Dictionary<Uuid, int> _missingRounds = [];
@@ -76,25 +75,43 @@ internal sealed class TopicSynchronizer
         var topics = MirrorTopic.FindAll(context.Local.Image, context.Config.Name)
             .FindAll(topic => topic.Settings.State == MirrorState.Mirroring);
         var confirmed = topics.FindAll(topic => topic.Settings.SourceClusterId == metadata.ClusterId
-            && topic.Settings.SourceTopicId == sources.GetValueOrDefault(topic.Name)?.TopicId);
+            && topic.Settings.SourceTopicId == sources.GetValueOrDefault(topic.Name)?.TopicId
+            && topic.Image.Partitions.Length <= sources[topic.Name].Partitions.Count);
         var byName = confirmed.ToDictionary(topic => topic.Name);
         var matching = FindMatching(context.Config, sources.Values);
         (context.Result.SourceClusterId, context.Result.SourceTopics) = (metadata.ClusterId!, matching.ConvertAll(topic => topic.Name!));
-        var wanted = isExpectedCluster ? FindNew(context, matching).Concat(confirmed.Select(topic => sources[topic.Name])) : [];
+        var promoted = matching.Where(source => context.Local.Image.Configs.FindMirrorTopic(source.Name!) is { IsReadOnly: false } found
+            && found.Mirror == context.Config.Name).ToHashSet();
+        var wanted = isExpectedCluster
+            ? FindNew(context, matching).Concat(confirmed.Select(topic => sources[topic.Name])).Concat(promoted)
+            : [];
         CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () => SyncContext.ForEach(
             wanted.Chunk(TopicsPerRequest),
             (chunk, next) => ReadSettings(context, address, chunk, (source, settings, applied) =>
             {
                 if (byName.TryGetValue(source.Name!, out var topic))
                 {
-                    Update(context, topic, source, settings, applied);
+                    TopicUpdates.Update(context, topic, source, settings, applied);
+                }
+                else if (promoted.Contains(source))
+                {
+                    NoteIfWritable(context, source, settings);
+                    applied();
                 }
                 else
                 {
-                    Create(context, source, settings, applied);
+                    TopicUpdates.Create(context, source, settings, applied);
                 }
             }, next),
             () => done(isExpectedCluster ? address : null, confirmed)));
+    }
+
+    private static void NoteIfWritable(SyncContext context, SourceTopic source, Settings settings)
+    {
+        if (MirrorTopicSettings.ParseState(settings.GetValueOrDefault(MirrorTopicSettings.StateKey)) is null or MirrorState.Promoted)
+        {
+            context.Result.AddNote(source.Name!, "the source's topic is writable too, and neither cluster mirrors the other");
+        }
     }
 
     private static List<SourceTopic> FindMatching(MirrorConfig config, IEnumerable<SourceTopic> sources)
@@ -172,6 +189,8 @@ internal sealed class TopicSynchronizer
                 { ErrorCode: ErrorCode.UnknownTopicOrPartition } => "the source topic was deleted",
                 { ErrorCode: ErrorCode.None } source when source.TopicId != topic.Settings.SourceTopicId =>
                     "the source topic was deleted and recreated",
+                { ErrorCode: ErrorCode.None } source when source.Partitions.Count < topic.Image.Partitions.Length =>
+                    $"this cluster's topic has {topic.Image.Partitions.Length} partitions, but the source's has {source.Partitions.Count}",
                 _ => null,
             };
 
@@ -214,86 +233,6 @@ internal sealed class TopicSynchronizer
 
                 next();
             }, done);
-        });
-    }
-
-    private static void Create(SyncContext context, SourceTopic source, Settings settings, Action done)
-    {
-        // After a failback, a topic that is deleted here would otherwise return from its own mirror.
-        var origin = MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey));
-        if (origin?.ClusterId == context.Local.Broker.Admin.ClusterId
-            && MirrorTopicSettings.ParseState(settings.GetValueOrDefault(MirrorTopicSettings.StateKey)) != MirrorState.Promoted)
-        {
-            context.Result.AddNote(source.Name!, "not mirrored, because the source topic is a mirror of this cluster");
-            done();
-            return;
-        }
-
-        KeyValuePair<string, string?>[] configs =
-        [
-            .. CopiedSettings.GetChanges(context.Config, settings, local: null), new(MirrorTopicSettings.NameKey, context.Config.Name),
-            new(MirrorTopicSettings.SourceKey, MirrorTopicSettings.FormatSource(context.Config.ClusterId!, source.TopicId)),
-            new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(MirrorState.Mirroring)),
-        ];
-        var topic = new CreateTopicsRequest.CreatableTopic
-        {
-            Name = source.Name!, NumPartitions = source.Partitions.Count, ReplicationFactor = -1,
-            Configs =
-                [.. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
-        };
-        context.Local.SendToController<CreateTopicsResponse>(
-            new CreateTopicsRequest { Topics = [topic], TimeoutMs = ControllerTimeoutMs }, (response, error) =>
-            {
-                var result = response?.Topics.FirstOrDefault();
-                context.Result.IsIncomplete |= result?.ErrorCode == ErrorCode.None;
-                context.Result.AddError((result?.ErrorCode ?? error) is ErrorCode.None or ErrorCode.TopicAlreadyExists ? null
-                    : $"cannot create the topic '{topic.Name}': {result?.ErrorMessage ?? (result?.ErrorCode ?? error).ProtocolName()}");
-                done();
-            });
-    }
-
-    private static void Update(SyncContext context, MirrorTopic topic, SourceTopic source, Settings settings, Action done)
-    {
-        var configs = context.Local.Image.Configs;
-        foreach (var destination in new[] { ScheduleSettings.TargetKey, ScheduleSettings.CheckTopicKey }.Select(settings.GetValueOrDefault))
-        {
-            if (destination is [_, ..] && !context.Result.SourceTopics.Contains(destination))
-            {
-                context.Result.AddNote(
-                    "", $"the schedule topic '{topic.Name}' releases its records to '{destination}', which the mirror does not select");
-            }
-        }
-
-        var changes = CopiedSettings.GetChanges(context.Config, settings, configs.GetValues(new(ConfigKind.Topic, topic.Name)));
-        if (changes.Count > 0)
-        {
-            context.SetConfigs(topic, changes, _ => AddPartitions(context, topic, source.Partitions.Count, done));
-        }
-        else
-        {
-            AddPartitions(context, topic, source.Partitions.Count, done);
-        }
-    }
-
-    private static void AddPartitions(SyncContext context, MirrorTopic topic, int count, Action done)
-    {
-        if (count <= topic.Image.Partitions.Length || !topic.IsCurrent(context.Local.Image))
-        {
-            done();
-            return;
-        }
-
-        var request = new CreatePartitionsRequest
-        {
-            Topics = [new() { Name = topic.Name, Count = count, Assignments = null }], TimeoutMs = ControllerTimeoutMs,
-        };
-        context.Local.SendToController<CreatePartitionsResponse>(request, (response, error) =>
-        {
-            var result = response?.Results.FirstOrDefault();
-            context.Result.IsIncomplete |= result?.ErrorCode == ErrorCode.None;
-            context.Result.AddError((result?.ErrorCode ?? error) is ErrorCode.None or ErrorCode.InvalidPartitions ? null
-                : $"cannot add partitions to '{topic.Name}': {result?.ErrorMessage ?? (result?.ErrorCode ?? error).ProtocolName()}");
-            done();
         });
     }
 }

@@ -27,6 +27,16 @@ internal static class MirrorDiagnosis
     private static IEnumerable<Finding> Check(MirrorStatus mirror)
     {
         var (name, active) = (mirror.Name, mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).ToList());
+        if (mirror.Topics.Except(active).Where(topic => mirror.FindNote(topic.Name) is not null).ToList() is [var first, ..] separated)
+        {
+            // A migration may promote its topics one by one.
+            yield return new(About, $"mirror {name} has not followed {Wording.List(separated.Select(topic => topic.Name))} since the "
+                + $"promotion at {first.PromotionTime}, and the source accepts records too: to make this cluster the standby again, run "
+                + $"'barnabas mirror failback {name}' after a switch back, or 'barnabas mirror demote {name}' if the clients have stayed "
+                + $"in the source; otherwise fail back in the source, or end the migration with 'barnabas mirror delete {name} --detach'",
+                IsProblem: active.Count == 0);
+        }
+
         if (mirror.Topics.Count > 0 && active.Count == 0)
         {
             // After a failover, the source is expected to be down.
@@ -43,7 +53,7 @@ internal static class MirrorDiagnosis
         if (active.FindAll(topic => topic.State is MirrorState.Paused or MirrorState.Truncating) is [_, ..] returning)
         {
             yield return new(About, $"the failback of {Wording.List(returning.Select(topic => topic.Name))} is not complete: "
-                + $"if 'barnabas mirror failback {name}' was interrupted, run it again");
+                + $"if 'barnabas mirror failback {name}' or 'barnabas mirror demote {name}' was interrupted, run it again");
         }
         else if (mirror.Definition.IsPaused)
         {
@@ -54,6 +64,11 @@ internal static class MirrorDiagnosis
         if ((mirror.Error ?? stalled?.Problem) is { } error)
         {
             yield return new(About, $"mirror {name} does not advance, because {error}: 'barnabas mirror status {name}' shows its topics");
+        }
+
+        foreach (var topic in active.Where(topic => mirror.FindNote(topic.Name) is not null))
+        {
+            yield return new(About, $"mirror topic {topic.Name} does not match its source: {mirror.FindNote(topic.Name)}");
         }
 
         foreach (var line in mirror.GetLines().Where(line => line.State == MirrorStatusLine.Skipped))

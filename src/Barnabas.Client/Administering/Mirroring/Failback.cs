@@ -29,7 +29,7 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
     /// <param name="saveTailsAsync">Stores the records that only this cluster has. Nothing is removed unless it succeeds.</param>
     /// <param name="onWait">Receives the reason for each wait, many times a second.</param>
     /// <param name="cancellationToken">Interrupts the failback.</param>
-    /// <exception cref="BarnabasException">A group has members, or a topic fails after its truncation.</exception>
+    /// <exception cref="BarnabasException">A group has members, the plan is outdated, or a topic fails afterwards.</exception>
     public async Task<IReadOnlyList<FailbackTopic>> RunAsync(
         Func<IReadOnlyList<FailbackTopic>, Task> saveTailsAsync, Action<string> onWait, CancellationToken cancellationToken)
     {
@@ -37,6 +37,12 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
         List<FailbackTopic> topics = [];
         if (plan.Pending.Count > 0)
         {
+            foreach (var topic in plan.Pending.Where(topic => topic.CopyReason is not null))
+            {
+                keys[KeptSettings.GetKey(topic.Name)] =
+                    await KeptSettings.ReadAsync(admin, topic.Local, cancellationToken).ConfigureAwait(false);
+            }
+
             keys[MirrorKeys.Paused] = "true";
             await _mirrors.SetAsync(name, keys, cancellationToken).ConfigureAwait(false);
             topics = await FreezeAsync(onWait, cancellationToken).ConfigureAwait(false);
@@ -54,7 +60,12 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
         keys[MirrorKeys.Paused] = null;
         await _mirrors.SetAsync(name, keys, cancellationToken).ConfigureAwait(false);
         var deleted = topics.Where(topic => topic.CopyReason is not null).Select(topic => topic.Local.Id).ToHashSet();
-        await _mirrors.WaitAsync(name, status => FindObstacle(status, deleted), onWait, cancellationToken).ConfigureAwait(false);
+        var last = await _mirrors.WaitAsync(name, status => FindObstacle(status, deleted), onWait, cancellationToken).ConfigureAwait(false);
+        if (last.Topics.Select(topic => KeptSettings.GetKey(topic.Name)).Intersect(last.Definition.Keys.Keys).ToList() is [_, ..] applied)
+        {
+            await _mirrors.SetAsync(name, applied.ToDictionary(key => key, string? (_) => null), cancellationToken).ConfigureAwait(false);
+        }
+
         return topics;
     }
 
@@ -66,22 +77,36 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
         .FormatOffsets(MirrorTopicSettings.EndsKey, truncated.Local.Partitions.Select(each => truncated.GetCommonEnd(each.Partition)))
         .Append(FormatFailbacks(truncated.Promoted.Settings.Failbacks + 1));
 
-    private static FailbackTopic Measure(FailbackTopic planned, MirrorTopic frozen) => planned with
+    private static FailbackTopic Measure(FailbackTopic planned, MirrorTopic frozen)
     {
-        Local = frozen.Info,
-        Starts = [.. frozen.Partitions.Select(each => each.LogStartOffset)],
-        Ends = [.. frozen.Partitions.Select(each => each.LogEndOffset)],
-        CopyReason = planned.CopyReason ?? frozen.Partitions.Select(each =>
-            Math.Max(each.LogStartOffset, each.CleanedOffset) > planned.GetCommonEnd(each.Partition)
-                ? $"retention or compaction has passed the point of the promotion in partition {each.Partition}"
-                : null).FirstOrDefault(reason => reason is not null),
-    };
+        var obstacle = frozen.Partitions.Count > planned.Ends.Count ? "it has gained partitions"
+            : planned.FindPassed(frozen.Partitions.Select(each => (each.Partition, Math.Max(each.LogStartOffset, each.CleanedOffset))));
+        if (planned.CopyReason is null && obstacle is not null)
+        {
+            throw new BarnabasException(
+                ErrorCode.PolicyViolation,
+                $"topic {planned.Name} cannot be truncated as planned, because {obstacle}. No record was removed; review the new plan");
+        }
+
+        return planned with
+        {
+            Local = frozen.Info,
+            Starts = [.. frozen.Partitions.Select(each => each.LogStartOffset)],
+            Ends = [.. frozen.Partitions.Select(each => each.LogEndOffset)],
+        };
+    }
 
     private string? FindObstacle(MirrorStatus status, HashSet<Uuid> deleted)
     {
         var topics = status.Topics.Where(topic => !deleted.Contains(topic.Info.Id)).ToDictionary(topic => topic.Name);
-        foreach (var topic in plan.Pending.Select(topic => topic.Name).Concat(plan.Others).Select(topics.GetValueOrDefault))
+        foreach (var topicName in plan.Pending.Select(topic => topic.Name).Concat(plan.Others))
         {
+            var topic = topics.GetValueOrDefault(topicName);
+            if (topic is null && status.FindNote(topicName) is { } note && !plan.Pending.Any(each => each.Name == topicName))
+            {
+                throw new BarnabasException(ErrorCode.PolicyViolation, $"topic {topicName} is skipped: {note}");
+            }
+
             if (topic?.State == MirrorState.Failed)
             {
                 throw new BarnabasException(
@@ -92,7 +117,7 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
             if (topic is null or { State: MirrorState.Paused or MirrorState.Truncating }
                 or { State: MirrorState.Mirroring, SourceAgeMs: null })
             {
-                return status.Error ?? topic?.Problem ?? MirrorAdmin.BrokersAreWorking;
+                return status.Error ?? topic?.Problem ?? status.FindNote(topicName) ?? MirrorAdmin.BrokersAreWorking;
             }
         }
 

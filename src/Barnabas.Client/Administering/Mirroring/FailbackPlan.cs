@@ -2,7 +2,10 @@ using Barnabas.Client.Browsing;
 
 namespace Barnabas.Client.Administering.Mirroring;
 
-/// <summary>A local topic that has not been truncated yet, and its promoted counterpart. Immutable.</summary>
+/// <summary>
+/// A local topic that has not been truncated yet, and its promoted counterpart. In a demotion, the counterpart is the source's topic with
+/// the settings of the local promotion. Immutable.
+/// </summary>
 /// <param name="Local">The topic in the old source.</param>
 /// <param name="Promoted">The topic in the cluster that took over.</param>
 /// <param name="Starts">The log start offset of each local partition.</param>
@@ -21,6 +24,12 @@ internal sealed record FailbackTopic(
     public long TailLength =>
         Ends.Select((end, partition) => Math.Max(end - Math.Max(GetCommonEnd(partition), Starts[partition]), 0)).Sum();
 
+    /// <summary>The older offsets that are deleted by the other cluster's retention, or because the topic is copied again.</summary>
+    public long DeletedLength { get; init; }
+
+    /// <summary>The changes of settings that can delete further records.</summary>
+    public IReadOnlyList<string> Changes { get; init; } = [];
+
     /// <summary>Whether the logs already differ before the point of the promotion.</summary>
     public bool HasDiverged => CommonEnds.Zip(Promoted.Settings.Ends).Any(ends => ends.First < ends.Second);
 
@@ -30,15 +39,24 @@ internal sealed record FailbackTopic(
 
     /// <summary>Returns a partition's entry of <see cref="CommonEnds"/>, or 0 for a partition that was added after the plan.</summary>
     public long GetCommonEnd(int partition) => CommonEnds.ElementAtOrDefault(partition);
+
+    /// <summary>Returns why the local log cannot be truncated, given its start offsets or cleaned offsets; or null.</summary>
+    public string? FindPassed(IEnumerable<(int Partition, long Offset)> limits) => limits
+        .Where(limit => limit.Offset > GetCommonEnd(limit.Partition))
+        .Select(limit => $"retention or compaction has passed the point of the promotion in partition {limit.Partition}").FirstOrDefault();
 }
 
 /// <summary>What remains to do for a failback. Immutable.</summary>
 /// <param name="SourceClusterId">The ID of the cluster that took over.</param>
 /// <param name="Keys">The keys of the new mirror.</param>
 /// <param name="Pending">The topics whose tails must be saved and removed.</param>
-/// <param name="Others">The promoted topics that do not exist here, or whose tails an earlier run has removed.</param>
+/// <param name="Others">The topics that do not exist here, or whose tails an earlier run has removed.</param>
 /// <param name="HasBegun">Whether an earlier run has changed a topic.</param>
 /// <param name="Problems">What prevents the failback.</param>
 internal sealed record FailbackPlan(
     string SourceClusterId, IReadOnlyDictionary<string, string?> Keys, IReadOnlyList<FailbackTopic> Pending, IReadOnlyList<string> Others,
-    bool HasBegun, IReadOnlyList<string> Problems);
+    bool HasBegun, IReadOnlyList<string> Problems)
+{
+    /// <summary>The other cluster's topics that the mirror selects, and whose names this cluster uses for other topics.</summary>
+    public IReadOnlyList<string> Skipped { get; init; } = [];
+}

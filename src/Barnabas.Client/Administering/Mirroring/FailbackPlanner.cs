@@ -1,164 +1,254 @@
-using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Client.Administering.Mirroring;
 
-/// <summary>Compares an old source with the cluster that took over, and finds what a failback must do. Immutable.</summary>
-/// <param name="local">The old source.</param>
-/// <param name="remote">The cluster whose topics were promoted.</param>
+/// <summary>
+/// Finds what a cluster must do to mirror another one again after a promotion. In a failback, the other cluster was promoted. In a
+/// demotion, this cluster was. Used once.
+/// </summary>
+/// <param name="local">The cluster whose topics become mirror topics.</param>
+/// <param name="remote">Their new source.</param>
+/// <param name="source">What the new mirror's principal finds there.</param>
 /// <param name="name">The mirror's name, in both clusters.</param>
 /// <param name="createMatcher">Compiles a list of patterns as the brokers do.</param>
-internal sealed class FailbackPlanner(Admin local, Admin remote, string name, Func<string, Predicate<string>> createMatcher)
+/// <param name="cancellationToken">Cancels the waits.</param>
+internal sealed class FailbackPlanner(
+    Admin local, Admin remote, MirrorSource source, string name, Func<string, Predicate<string>> createMatcher,
+    CancellationToken cancellationToken)
 {
-    private const string CleanupPolicyKey = "cleanup.policy", DeleteRetentionKey = "delete.retention.ms";
-
-    private static readonly string[] InheritedKeys =
-    [
-        MirrorKeys.Topics, MirrorKeys.Exclude, MirrorKeys.Groups, MirrorKeys.Acls, MirrorKeys.OwnRetention, MirrorKeys.MaxBytesPerSecond,
-        MirrorKeys.SyncIntervalMs, MirrorKeys.Connections,
-    ];
-
     private readonly MirrorAdmin _local = new(local), _remote = new(remote);
+    private readonly List<(TopicInfo Local, MirrorTopic Promoted)> _pending = [];
+    private readonly List<string> _others = [], _problems = [];
+    private Dictionary<string, TopicInfo> _topics = [];
+    private Dictionary<string, MirrorTopic> _localMirrored = [], _remoteMirrored = [];
+    private MirrorDefinition? _existing;
+    private string _clusterId = "";
+    private bool _hasBegun;
 
-    /// <summary>Creates the plan, and changes nothing.</summary>
-    /// <param name="source">What the new mirror's principal finds in the remote cluster.</param>
-    /// <param name="connection">The keys with which the new mirror connects.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<FailbackPlan> PlanAsync(
-        MirrorSource source, IReadOnlyDictionary<string, string?> connection, CancellationToken cancellationToken)
+    /// <summary>The keys with which the new mirror connects.</summary>
+    public required IReadOnlyDictionary<string, string?> Connection { get; init; }
+
+    /// <summary>For how long the local topics must receive no record.</summary>
+    public required TimeSpan IdleTime { get; init; }
+
+    private string DemotionAdvice => $"run 'barnabas mirror demote {name}'";
+
+    /// <summary>Creates the plan of a failback, and changes nothing.</summary>
+    /// <param name="options">The options that replace those of the promoted mirror.</param>
+    public async Task<FailbackPlan> PlanFailbackAsync(IReadOnlyDictionary<string, string?> options)
     {
-        var clusterId = (await local.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Id;
-        var promoted = (await _remote.FindTopicsAsync(source.Topics, cancellationToken).ConfigureAwait(false))
-            .FindAll(topic => topic.Settings.Mirror == name && topic.Settings.SourceClusterId == clusterId);
-        var problems = promoted.Where(topic => topic.State == MirrorState.Promoting)
-            .Select(topic => $"the promotion of topic {topic.Name} is not complete; run 'barnabas mirror promote' again").ToList();
+        await ReadClustersAsync().ConfigureAwait(false);
+        var promoted = _remoteMirrored.Values.Where(topic => IsCopyOf(topic, _clusterId)).ToList();
+        AddIncompletePromotions(promoted);
         promoted.RemoveAll(topic => topic.State != MirrorState.Promoted);
-        problems.AddRange(source.FindProblems(clusterId, promoted.ConvertAll(topic => topic.Name)));
-        if (promoted.Count == 0 && problems.Count == 0)
+        _problems.AddRange(source.FindProblems(_clusterId, promoted.ConvertAll(topic => topic.Name)));
+        if (promoted.Count == 0 && _problems.Count == 0)
         {
-            problems.Add($"the cluster of --from has no promoted topic of a mirror '{name}' from this cluster. --brokers must name the old "
-                + "source, and --from the cluster that took over, whose principal needs DescribeConfigs on the topics");
+            _problems.Add(_localMirrored.Values.Any(topic => IsCopyOf(topic, source.ClusterId) && topic.State == MirrorState.Promoted)
+                ? $"this cluster was promoted from the cluster of --from. If that was a mistake, {DemotionAdvice} with the same options. "
+                    + "If the clients have moved to this cluster, --brokers must name the old source"
+                : $"the cluster of --from has no promoted topic of a mirror '{name}' from this cluster. --brokers must name the old "
+                    + "source, and --from the cluster that took over, whose principal needs DescribeConfigs on the topics");
         }
 
-        var existing = (await _local.ListAsync(cancellationToken).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
-        if (existing?.SourceClusterId is { } other && other != source.ClusterId)
+        foreach (var topic in _problems.Count == 0 ? promoted : [])
         {
-            problems.Add($"this cluster already has a mirror '{name}' from another cluster, {other}");
+            SelectForFailback(topic);
         }
 
-        var topics = (await local.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(topic => topic.Name);
-        var settings = (await _local.FindTopicsAsync([.. topics.Values], cancellationToken).ConfigureAwait(false))
-            .ToDictionary(topic => topic.Name, topic => topic.Settings);
-        var schedules = await FindSchedulesAsync(promoted.Select(topic => topic.Name).Where(topics.ContainsKey), cancellationToken)
+        var inherited = _existing?.Keys ?? await FindRemoteOptionsAsync().ConfigureAwait(false) ?? FindStoredOptions(promoted);
+        var areGiven = options.ContainsKey(MirrorKeys.Topics) && options.ContainsKey(MirrorKeys.OwnRetention);
+        if (inherited is null && !areGiven && _problems.Count == 0)
+        {
+            _problems.Add($"the options of mirror {name} are unknown, and they decide which topics return and which records this cluster "
+                + "keeps; add --topics, --own-retention with true or false, and the mirror's other options");
+        }
+
+        return await CompleteAsync(
+            key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
+            "If the clients have moved to the other cluster, stop the remaining producers. If that promotion was a mistake, "
+                + $"{DemotionAdvice} in the other cluster").ConfigureAwait(false);
+    }
+
+    /// <summary>Creates the plan of a demotion, and changes nothing.</summary>
+    /// <param name="selects">Returns whether a promoted topic is to be demoted.</param>
+    public async Task<FailbackPlan> PlanDemotionAsync(Predicate<string> selects)
+    {
+        await ReadClustersAsync().ConfigureAwait(false);
+        var topics = _localMirrored.Values.Where(topic => IsCopyOf(topic, source.ClusterId) && selects(topic.Name)).ToList();
+        AddIncompletePromotions(topics);
+        if (topics.Count == 0)
+        {
+            _problems.Add($"this cluster has no selected topic of a mirror '{name}' from the cluster of --from. --brokers must name the "
+                + "cluster that was promoted, and --from its source");
+        }
+
+        topics.FindAll(topic => topic.State is MirrorState.Promoted or MirrorState.Paused or MirrorState.Truncating)
+            .ForEach(SelectForDemotion);
+        _problems.AddRange(source.FindProblems(_clusterId, _pending.ConvertAll(each => each.Local.Name)));
+        var inherited = _existing?.Keys ?? FindStoredOptions(topics);
+        if (inherited is null && _problems.Count == 0)
+        {
+            _problems.Add($"mirror {name} was deleted, and its options are unknown; create it again with a pattern that matches no topic, "
+                + "and with --allow-empty");
+        }
+
+        return await CompleteAsync(key => inherited?.GetValueOrDefault(key), "Move its producers to the source first")
             .ConfigureAwait(false);
-        problems.AddRange(promoted.Where(topic => topic.ScheduleTarget is null && schedules.ContainsKey(topic.Name)).Select(topic =>
-            $"{topic.Name} is a schedule topic only in this cluster, so its waiting records would never be released; in the other "
-            + $"cluster, run 'barnabas config set topic {topic.Name} {ScheduleSettings.TargetKey}={schedules[topic.Name]}'"));
-        var (pending, others, hasBegun) = (new List<FailbackTopic>(), new List<string>(), false);
-        foreach (var topic in problems.Count == 0 ? promoted : [])
-        {
-            var own = settings.GetValueOrDefault(topic.Name);
-            var follows = own?.SourceTopicId == topic.Info.Id && own.SourceClusterId == source.ClusterId;
-            hasBegun |= follows && own!.State != MirrorState.Promoted;
-            if (!topics.TryGetValue(topic.Name, out var info)
-                || (follows && own!.State is not (MirrorState.Paused or MirrorState.Promoted)))
-            {
-                others.Add(topic.Name);
-            }
-            else if (FindProblem(info, own, topic, follows) is { } problem)
-            {
-                problems.Add(problem);
-            }
-            else
-            {
-                pending.Add(await MeasureAsync(info, topic, cancellationToken).ConfigureAwait(false));
-            }
-        }
-
-        var keys = await InheritKeysAsync(existing, cancellationToken).ConfigureAwait(false);
-        keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], promoted.Select(topic => topic.Name));
-        var isExcluded = createMatcher(keys[MirrorKeys.Exclude] ?? "");
-        problems.AddRange(promoted.Where(topic => isExcluded(topic.Name))
-            .Select(topic => $"the mirror excludes topic {topic.Name}; change {MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude)}"));
-        return new FailbackPlan(source.ClusterId, keys.Concat(connection).ToDictionary(), pending, others, hasBegun, problems);
     }
 
-    private static string? FindProblem(TopicInfo local, MirrorTopicSettings? own, MirrorTopic promoted, bool follows) =>
-        // Each cluster has been promoted from the other. A topic with a new ID was copied again by its failback.
-        follows && own!.State == MirrorState.Promoted
-        && (own.Failbacks > promoted.Settings.Failbacks || local.Id != promoted.Settings.SourceTopicId)
-            ? $"topic {local.Name} has already returned to this cluster; to mirror it to the other one, swap --brokers and --from"
-        : local.Id != promoted.Settings.SourceTopicId
-            ? $"the local topic {local.Name} is not the one that was mirrored, because it was recreated; export and delete it"
-        : !follows && own is { State: not MirrorState.Promoted } ? $"the local topic {local.Name} belongs to the mirror '{own.Mirror}'"
-        : null;
-
-    private static async Task<long[]> GetOffsetsAsync(
-        TopicInfo topic, Func<TopicPartition[], Task<IReadOnlyDictionary<TopicPartition, long>>> find)
-    {
-        TopicPartition[] partitions = [.. topic.Partitions.Select(each => new TopicPartition(topic.Name, each.Partition))];
-        var offsets = await find(partitions).ConfigureAwait(false);
-        return Array.ConvertAll(partitions, partition => offsets.GetValueOrDefault(partition, long.MaxValue));
-    }
-
-    // Returns the target of each schedule topic.
-    private async Task<Dictionary<string, string>> FindSchedulesAsync(IEnumerable<string> topics, CancellationToken token) => topics.Any()
-        ? (await local.Configs.GetTopicValuesAsync(topics, [ScheduleSettings.TargetKey], token).ConfigureAwait(false))
-            .Where(each => each.Value.Length > 0).ToDictionary(each => each.Key.Topic, each => each.Value)
-        : [];
-
-    private async Task<FailbackTopic> MeasureAsync(TopicInfo topic, MirrorTopic promoted, CancellationToken token)
-    {
-        var starts = await GetOffsetsAsync(topic, each => local.Topics.GetBeginningOffsetsAsync(each, token)).ConfigureAwait(false);
-        var ends = await GetOffsetsAsync(topic, each => local.Topics.GetEndOffsetsAsync(each, token)).ConfigureAwait(false);
-        var remoteStarts =
-            await GetOffsetsAsync(promoted.Info, each => remote.Topics.GetBeginningOffsetsAsync(each, token)).ConfigureAwait(false);
-        var commonEnds = await new CommonEndFinder(
-            FailbackTopic.CreateReader(local, topic), FailbackTopic.CreateReader(remote, promoted.Info), promoted.Settings)
-            .FindAsync(starts, ends, token).ConfigureAwait(false);
-        var reason = topic.Partitions.Count > promoted.Settings.Ends.Count ? "it has partitions that were never mirrored"
-            : remoteStarts.Zip(commonEnds).Any(each => each.First > each.Second)
-                ? "the other cluster has deleted the first records after its promotion"
-            : await MayLackTombstonesAsync(promoted, commonEnds, token).ConfigureAwait(false)
-                ? $"the other cluster has records after its promotion that are older than {DeleteRetentionKey}"
+    private static Dictionary<string, string?>? FindStoredOptions(IEnumerable<MirrorTopic> topics) =>
+        topics.MaxBy(topic => topic.Settings.PromotedMs)?.Settings.Options is { } options
+            ? SettingList.Parse(options).ToDictionary(pair => pair.Key, string? (pair) => pair.Value)
             : null;
-        return new FailbackTopic(topic, promoted, starts, ends, commonEnds, reason);
-    }
 
-    // Without the tombstones that the cleaner has removed, deleted keys would stay in the local log.
-    private async Task<bool> MayLackTombstonesAsync(MirrorTopic promoted, List<long> commonEnds, CancellationToken token)
+    private bool IsCopyOf(MirrorTopic topic, string clusterId) =>
+        topic.Settings.Mirror == name && topic.Settings.SourceClusterId == clusterId;
+
+    private async Task ReadClustersAsync()
     {
-        var config = await remote.Configs.GetTopicValuesAsync([promoted.Name], [CleanupPolicyKey, DeleteRetentionKey], token)
-            .ConfigureAwait(false);
-        if (!config[(promoted.Name, CleanupPolicyKey)].Contains("compact", StringComparison.Ordinal))
+        _clusterId = (await local.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Id;
+        _existing = (await _local.ListAsync(cancellationToken).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
+        _topics = (await local.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(topic => topic.Name);
+        _localMirrored = (await _local.FindTopicsAsync([.. _topics.Values], cancellationToken).ConfigureAwait(false))
+            .ToDictionary(topic => topic.Name);
+        _remoteMirrored = (await _remote.FindTopicsAsync(source.Topics, cancellationToken).ConfigureAwait(false))
+            .ToDictionary(topic => topic.Name);
+        if (_existing?.SourceClusterId is { } other && other != source.ClusterId)
         {
-            return false;
+            _problems.Add($"this cluster already has a mirror '{name}' from another cluster, {other}");
         }
-
-        var retentionMs = long.Parse(config[(promoted.Name, DeleteRetentionKey)], CultureInfo.InvariantCulture);
-        var horizon = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - retentionMs, 0));
-        var ends = await GetOffsetsAsync(promoted.Info, each => remote.Topics.GetEndOffsetsAsync(each, token)).ConfigureAwait(false);
-        var recent =
-            await GetOffsetsAsync(promoted.Info, each => remote.Topics.GetOffsetsForTimeAsync(each, horizon, token)).ConfigureAwait(false);
-        return commonEnds.Where((common, partition) => Math.Min(recent[partition], ends[partition]) > common).Any();
     }
 
-    // The original patterns also cover the topics that were created during the outage. A mirror of this cluster keeps its own patterns.
-    private async Task<Dictionary<string, string?>> InheritKeysAsync(MirrorDefinition? existing, CancellationToken cancellationToken)
+    private void AddIncompletePromotions(List<MirrorTopic> topics) =>
+        _problems.AddRange(topics.Where(topic => topic.State == MirrorState.Promoting)
+            .Select(topic => $"the promotion of topic {topic.Name} is not complete; run 'barnabas mirror promote' again"));
+
+    private void SelectForFailback(MirrorTopic promoted)
     {
-        var original = existing;
+        var own = _localMirrored.GetValueOrDefault(promoted.Name)?.Settings;
+        var follows = own?.SourceTopicId == promoted.Info.Id && own.SourceClusterId == source.ClusterId;
+        _hasBegun |= follows && own!.State != MirrorState.Promoted;
+        if (!_topics.TryGetValue(promoted.Name, out var topic)
+            || (follows && own!.State is not (MirrorState.Paused or MirrorState.Promoted)))
+        {
+            _others.Add(promoted.Name);
+        }
+        else if (follows && own!.State == MirrorState.Promoted
+            && (own.Failbacks > promoted.Settings.Failbacks || topic.Id != promoted.Settings.SourceTopicId))
+        {
+            // Each cluster has been promoted from the other. A topic with a new ID was copied again by its failback.
+            _problems.Add($"topic {topic.Name} has already returned to this cluster; to mirror it to the other one, swap --brokers and "
+                + $"--from. If its last promotion was a mistake, {DemotionAdvice}");
+        }
+        else if (topic.Id != promoted.Settings.SourceTopicId)
+        {
+            _problems.Add($"the local topic {topic.Name} is not the one that was mirrored, because it was recreated; export and delete it");
+        }
+        else if (!follows && own is { State: not MirrorState.Promoted })
+        {
+            _problems.Add($"the local topic {topic.Name} belongs to the mirror '{own.Mirror}'");
+        }
+        else
+        {
+            _pending.Add((topic, promoted));
+        }
+    }
+
+    private void SelectForDemotion(MirrorTopic topic)
+    {
+        _hasBegun |= topic.State is MirrorState.Paused or MirrorState.Truncating;
+        var returned = _remoteMirrored.GetValueOrDefault(topic.Name) is { } found && found.Settings.SourceClusterId == _clusterId
+            ? found.Settings
+            : null;
+        if (topic.State == MirrorState.Truncating)
+        {
+            _others.Add(topic.Name);
+        }
+        else if (returned is { IsReadOnly: true })
+        {
+            _problems.Add($"the source's topic {topic.Name} mirrors this cluster; to move the clients back, promote it there");
+        }
+        else if (returned?.Failbacks > topic.Settings.Failbacks || topic.Settings.Ends.Count == 0)
+        {
+            _problems.Add($"topic {topic.Name} has returned to the source by a failback; run 'barnabas mirror failback {name}' instead");
+        }
+        else if (source.Topics.FirstOrDefault(each => each.Id == topic.Settings.SourceTopicId) is not { } original)
+        {
+            _problems.Add($"the source has deleted or recreated topic {topic.Name}, so this may be the only copy; omit it with --topics");
+        }
+        else
+        {
+            // The markers of the promotion are part of the local tail.
+            _pending.Add((topic.Info, topic with { Info = original, Settings = topic.Settings with { PromotedEnds = [] } }));
+        }
+    }
+
+    private async Task<IReadOnlyDictionary<string, string?>?> FindRemoteOptionsAsync()
+    {
         try
         {
-            original ??= (await _remote.ListAsync(cancellationToken).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
+            return (await _remote.ListAsync(cancellationToken).ConfigureAwait(false)).Find(mirror => mirror.Name == name)?.Keys;
         }
         catch (BarnabasException error) when (error.Error == ErrorCode.ClusterAuthorizationFailed)
         {
             // A mirror's principal needs no permission on the cluster.
+            return null;
+        }
+    }
+
+    private async Task<FailbackPlan> CompleteAsync(Func<string, string?> findOption, string adviceIfWritten)
+    {
+        var keys = MirrorKeys.OptionKeys.ToDictionary(key => key, findOption);
+        List<string> names = [.. _pending.Select(each => each.Local.Name), .. _others];
+        keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], names);
+        var (isIncluded, isExcluded) = (createMatcher(keys[MirrorKeys.Topics] ?? ""), createMatcher(keys[MirrorKeys.Exclude] ?? ""));
+        _problems.AddRange(names.Where(isExcluded.Invoke)
+            .Select(topic => $"the mirror excludes topic {topic}; change {MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude)}"));
+        await CheckSchedulesAsync().ConfigureAwait(false);
+
+        var mirror = new MirrorDefinition(name, keys.Concat(Connection).ToDictionary());
+        var pending = _problems.Count == 0 ? await MeasureAsync(mirror.HasOwnRetention).ConfigureAwait(false) : [];
+        var writable = pending.FindAll(topic => _localMirrored.GetValueOrDefault(topic.Name) is not { Settings.IsReadOnly: true });
+        if (await ProducerWatch.FindWrittenAsync(local, writable, IdleTime, cancellationToken).ConfigureAwait(false) is { } written)
+        {
+            _problems.Add($"topic {written} still receives records in this cluster, and would become read-only. {adviceIfWritten}");
         }
 
-        return InheritedKeys.ToDictionary(key => key, key => original?.Find(key));
+        // The patterns also select the topics that were created since the promotion.
+        var isTaken = source.Topics.Select(topic => topic.Name).Except(names)
+            .Where(topic => isIncluded(topic) && !isExcluded(topic) && _localMirrored.GetValueOrDefault(topic)?.Settings.Mirror != name
+                && !(_remoteMirrored.GetValueOrDefault(topic) is { Settings.IsReadOnly: true } copy && IsCopyOf(copy, _clusterId)))
+            .ToLookup(_topics.ContainsKey);
+        _problems.AddRange(_problems.Count == 0 ? source.FindProblems(_clusterId, [.. isTaken[false]]) : []);
+        return new FailbackPlan(source.ClusterId, mirror.Keys, pending, [.. _others, .. isTaken[false]], _hasBegun, _problems)
+        {
+            Skipped = [.. isTaken[true]],
+        };
+    }
+
+    private async Task CheckSchedulesAsync()
+    {
+        var ordinary = _pending.Where(each => each.Promoted.ScheduleTarget is null).Select(each => each.Local.Name).ToList();
+        var targets = ordinary.Count == 0 ? []
+            : await local.Configs.GetTopicValuesAsync(ordinary, [ScheduleSettings.TargetKey], cancellationToken).ConfigureAwait(false);
+        _problems.AddRange(targets.Where(target => target.Value.Length > 0).Select(target =>
+            $"{target.Key.Topic} is a schedule topic only in this cluster, so its waiting records would never be released; in the other "
+            + $"cluster, run 'barnabas config set topic {target.Key.Topic} {ScheduleSettings.TargetKey}={target.Value}'"));
+    }
+
+    private async Task<List<FailbackTopic>> MeasureAsync(bool hasOwnRetention)
+    {
+        var (meter, measured) = (new FailbackMeter(local, remote, hasOwnRetention, cancellationToken), new List<FailbackTopic>());
+        var cleaned = await _local.GetCleanedOffsetsAsync(_pending.Select(each => each.Local), cancellationToken).ConfigureAwait(false);
+        foreach (var (topic, promoted) in _pending)
+        {
+            measured.Add(await meter.MeasureAsync(topic, promoted, cleaned[topic.Id]).ConfigureAwait(false));
+        }
+
+        return measured;
     }
 
     // Returns a list of patterns that also matches these topics, or null if it is empty.

@@ -63,7 +63,8 @@ internal sealed class MirrorAdmin(Admin admin)
         [
             MirrorTopicSettings.NameKey, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey, MirrorTopicSettings.ReasonKey,
             MirrorTopicSettings.ForcedKey, MirrorTopicSettings.FailbacksKey, MirrorTopicSettings.LastLagKey,
-            MirrorTopicSettings.LastContactKey, ScheduleSettings.TargetKey,
+            MirrorTopicSettings.LastContactKey, MirrorTopicSettings.PromotedMsKey, MirrorTopicSettings.OptionsKey,
+            ScheduleSettings.TargetKey,
             .. new[] { MirrorTopicSettings.EndsKey, MirrorTopicSettings.PromotedEndsKey }
                 .SelectMany(key => MirrorTopicSettings.FormatOffsets(key, offsets), (_, pair) => pair.Key),
         ];
@@ -93,8 +94,8 @@ internal sealed class MirrorAdmin(Admin admin)
         }
 
         var requestedAt = Stopwatch.GetTimestamp();
-        var (reports, coverage) = await ReadReportsAsync(mirrors is [var only] ? only.Name : "", timeout, cancellationToken)
-            .ConfigureAwait(false);
+        var request = CreateRequest(mirrors is [var only] ? only.Name : "");
+        var (reports, coverage) = await ReadReportsAsync(request, timeout, cancellationToken).ConfigureAwait(false);
         var topics = await FindTopicsAsync(await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
             .ConfigureAwait(false);
         return [.. mirrors.Select(mirror => Combine(
@@ -138,10 +139,22 @@ internal sealed class MirrorAdmin(Admin admin)
     public Task WaitUntilStoppedAsync(string name, CancellationToken cancellationToken) =>
         WaitForReportsAsync(name, report => report.IsPaused, cancellationToken);
 
+    /// <summary>Returns the offsets below which the leaders may have compacted the partitions of any topics.</summary>
+    public async Task<ILookup<Uuid, DescribeStatisticsResponse.Mirrored>> GetCleanedOffsetsAsync(
+        IEnumerable<TopicInfo> topics, CancellationToken cancellationToken)
+    {
+        var request = CreateRequest("");
+        request.Positions.AddRange(topics.SelectMany(
+            topic => topic.Partitions,
+            (topic, each) => new DescribeStatisticsRequest.Position { TopicId = topic.Id, Partition = each.Partition }));
+        var (reports, _) = await ReadReportsAsync(request, null, cancellationToken).ConfigureAwait(false);
+        return reports.SelectMany(report => report.Partitions).ToLookup(each => each.TopicId);
+    }
+
     /// <summary>Returns why this cluster cannot have mirror topics, or null if it can.</summary>
     public async Task<string?> FindUnsupportedAsync(CancellationToken cancellationToken)
     {
-        var (_, coverage) = await ReadReportsAsync("", null, cancellationToken).ConfigureAwait(false);
+        var (_, coverage) = await ReadReportsAsync(CreateRequest(""), null, cancellationToken).ConfigureAwait(false);
         return coverage.Missing.FirstOrDefault(node => node.Reason == UnknownReason.NotSupported) is { } node
             ? $"broker {node.NodeId} runs Apache Kafka or an earlier version of Barnabas, which cannot keep the offsets of another "
                 + "cluster; upgrade it, or copy the topics with 'barnabas mirror run'"
@@ -255,10 +268,10 @@ internal sealed class MirrorAdmin(Admin admin)
     ];
 
     private async Task<(List<DescribeStatisticsResponse.Mirror> Reports, Coverage Coverage)> ReadReportsAsync(
-        string name, TimeSpan? timeout, CancellationToken cancellationToken)
+        DescribeStatisticsRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var (responses, coverage) =
-            await admin.Statistics.SendToAllAsync(CreateRequest(name), timeout ?? BrokerTimeout, cancellationToken).ConfigureAwait(false);
+            await admin.Statistics.SendToAllAsync(request, timeout ?? BrokerTimeout, cancellationToken).ConfigureAwait(false);
         return coverage.IsDenied ? throw new BarnabasException(ErrorCode.ClusterAuthorizationFailed, coverage.Missing[0].Message)
             : ([.. responses.Values.SelectMany(response => response.Mirrors)], coverage);
     }

@@ -75,6 +75,10 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
             {
                 yield return $"topic {topic.Name} has failed ({topic.Problem}); {Force}";
             }
+            else if (IsWaiting(topic) && !IsForced && status.FindNote(topic.Name) is { } note)
+            {
+                yield return $"topic {topic.Name} does not match its source ({note}); omit it with --topics, or {Force}";
+            }
         }
     }
 

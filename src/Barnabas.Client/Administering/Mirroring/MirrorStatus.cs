@@ -62,6 +62,9 @@ internal sealed record MirrorStatus(
     /// </summary>
     public long GetMsSince(long timestamp) => (long)Stopwatch.GetElapsedTime(timestamp, RequestedAt).TotalMilliseconds;
 
+    /// <summary>Returns what the last synchronization could not do for a topic, or null.</summary>
+    public string? FindNote(string topic) => Join((Synchronizer?.Notes ?? []).Where(note => note.Topic == topic).Select(note => note.Text));
+
     /// <summary>Returns the lines for the topics, followed by those about the whole mirror.</summary>
     public List<MirrorStatusLine> GetLines()
     {
@@ -77,7 +80,7 @@ internal sealed record MirrorStatus(
             .. Topics.Select(topic => new MirrorStatusLine(
                 Name, topic.Name, GetState(topic), GetState(topic) == Format(MirrorState.Mirroring) ? topic.LastKnownLag : null,
                 topic.BehindMs,
-                Join([topic.Problem, topic.State == MirrorState.Paused ? "the failback is not complete" : null, .. notes[topic.Name]]))),
+                Join([topic.Problem, DescribeState(topic), .. notes[topic.Name]]))),
             .. others.Select(each => new MirrorStatusLine(Name, each.Key, MirrorStatusLine.Skipped, null, null, Join(each))),
             .. Error is null ? [] : (MirrorStatusLine[])[new(Name, null, MirrorStatusLine.Retrying, null, null, Error)],
             .. remarks.Select(text => new MirrorStatusLine(Name, null, MirrorStatusLine.Remark, null, null, text)),
@@ -88,6 +91,13 @@ internal sealed record MirrorStatus(
     public string GetState(MirrorTopic topic) => topic.State == MirrorState.Mirroring ? GetActiveState(topic.Problem) : Format(topic.State);
 
     private static string Format(MirrorState state) => MirrorTopicSettings.FormatState(state);
+
+    private static string? DescribeState(MirrorTopic topic) => topic.State switch
+    {
+        MirrorState.Paused => "the failback is not complete",
+        MirrorState.Promoted => $"promoted at {topic.PromotionTime}",
+        _ => null,
+    };
 
     private static string? Join(IEnumerable<string?> texts) =>
         string.Join("; ", texts.OfType<string>().Distinct()) is { Length: > 0 } text ? text : null;

@@ -1,3 +1,4 @@
+using Barnabas.Client.Browsing;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 
@@ -35,6 +36,9 @@ internal sealed record MirrorTopic(TopicInfo Info, MirrorTopicSettings Settings)
     public long UnfinishedTransactions => Settings.State == MirrorState.Promoted
         ? Settings.PromotedEnds.Sum() - Settings.Ends.Sum()
         : Partitions.Sum(each => each.OpenTransactions.Count);
+
+    /// <summary>The time of the promotion, for a message.</summary>
+    public string PromotionTime => Settings.PromotedMs > 0 ? RecordTime.Format(Settings.PromotedMs) : "an unknown time";
 
     /// <summary>Why the topic does not advance, or null.</summary>
     public string? Problem => Settings.State switch

@@ -49,6 +49,9 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
                 request.ExemptIfBroker();
                 request.CompleteOn(lookups, () => FindUnread(message));
                 break;
+            case StatisticsKind.Mirrors when message.Positions.Count > 0:
+                Respond(mirrors.DescribeCleanedOffsets(message.Positions));
+                break;
             case StatisticsKind.Mirrors:
                 mirrors.Describe(message.Name, Respond);
                 break;

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.App.Commands.Mirroring;
 [Trait("Category", "Slow")]
 public sealed class FailbackTests : MirroredClusters
 {
-    private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute";
+    private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
 
     [Fact]
     public async Task Tail_has_every_record_that_the_promoted_cluster_lacks_or_has_aborted()
@@ -47,7 +47,7 @@ public sealed class FailbackTests : MirroredClusters
         Assert.Equal("a b c west begun continued plain east", await East.ReadAsync("orders"));
 
         await East.AssertAsync(Failback.Replace("tail", "again"), "has already returned to this cluster", code: 1);
-        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} {Now}", "saved 0 records");
         await West.WaitForEndAsync("orders", 10);
     }
 
@@ -92,7 +92,7 @@ public sealed class FailbackTests : MirroredClusters
         await East.WriteAsync("orders", "c");
 
         await East.AssertAsync(Failback.Replace("tail", "again"), "has already returned to this cluster", code: 1);
-        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} {Now}", "saved 0 records");
         await West.WaitForEndAsync("orders", 3);
     }
 

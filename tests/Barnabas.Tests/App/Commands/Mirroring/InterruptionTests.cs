@@ -55,7 +55,7 @@ public sealed class InterruptionTests : MirroredClusters
         }
 
         await East.CommitAsync("billing", "orders", 4);
-        var failback = $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute";
+        var failback = $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
 
         await InterruptAsync(East, failback, api, completed);
         await East.AssertAsync(failback, "mirror dr is running");
@@ -78,13 +78,13 @@ public sealed class InterruptionTests : MirroredClusters
         await West.AssertAsync("mirror promote dr --force --execute");
         await Task.WhenAll(East.WriteAsync("orders", "e1", "e2", "e3"), West.WriteAsync("orders", "w1", "w2"));
         await Task.WhenAll(East.CommitAsync("billing", "orders", 2), West.CommitAsync("billing", "orders", 4));
-        await InterruptAsync(East, $"mirror failback dr --from {West.Address} --save {At("east.jsonl")} --execute", ApiKey.ListGroups, 1);
+        await InterruptAsync(East, $"mirror failback dr --from {West.Address} --save {At("east.jsonl")} {Now}", ApiKey.ListGroups, 1);
         await East.AssertAsync("mirror resume dr", "the failback of topic orders is not complete", code: 1);
         await East.AssertAsync("mirror delete dr --execute", "the failback of topic orders is not complete", code: 1);
 
         await East.AssertAsync("mirror promote dr --force --execute");
         Assert.Equal(2, await East.GetOffsetAsync("billing", "orders"));
-        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("west.jsonl")} --execute", "saved 2 records");
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("west.jsonl")} {Now}", "saved 2 records");
         await West.WaitForEndAsync("orders", 5);
         Assert.Equal("a b e1 e2 e3", await West.ReadAsync("orders"));
     }

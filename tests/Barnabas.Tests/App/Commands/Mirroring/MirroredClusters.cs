@@ -144,15 +144,21 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
 /// <summary>The base of tests with a source, east, and a target, west. East has the topic <c>orders</c> with the values a and b.</summary>
 public abstract class MirroredClusters : IAsyncLifetime
 {
+    /// <summary>Runs a command without waiting for the producers to be idle.</summary>
+    protected const string Now = "--idle-seconds 0 --execute";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-mirror-").FullName;
 
     private protected Site East { get; private set; } = null!;
 
     private protected Site West { get; private set; } = null!;
 
+    /// <summary>Further settings of both clusters.</summary>
+    protected virtual KeyValuePair<string, string>[] Settings => [];
+
     public async Task InitializeAsync()
     {
-        var sites = await Task.WhenAll(Site.StartAsync(), Site.StartAsync());
+        var sites = await Task.WhenAll(Site.StartAsync(Settings), Site.StartAsync(Settings));
         (East, West) = (sites[0], sites[1]);
         await CreateTopicAsync("orders");
     }

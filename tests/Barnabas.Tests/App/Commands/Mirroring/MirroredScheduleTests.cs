@@ -36,12 +36,12 @@ public sealed class MirroredScheduleTests : MirroredClusters
         await SendAsync(East, "unmirrored");
         await East.AssertAsync($"config set topic {Later} barnabas.schedule.delay.ms=0");
         await East.WaitForEndAsync("orders", 5);
-        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute", "saved 1 record");
+        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}", "saved 1 record");
         var saved = JsonDocument.Parse(File.ReadAllText(At("tail.jsonl"))).RootElement;
         Assert.Equal($"{Later} unmirrored", $"{saved.GetProperty("topic")} {saved.GetProperty("value")}");
 
         await East.AssertAsync("mirror promote dr --idle-seconds 0 --execute", "promoted 3 topics");
-        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} --execute", "saved 0 records");
+        await West.AssertAsync($"mirror failback dr --from {East.Address} --save {At("none.jsonl")} {Now}", "saved 0 records");
         await SendAsync(East, "last");
         foreach (var site in (Site[])[East, West])
         {
@@ -68,7 +68,7 @@ public sealed class MirroredScheduleTests : MirroredClusters
         var keys = "target delay.ms delay.max.ms check.after.ms check.interval.ms check.attempts".Split(' ');
         await West.AssertAsync($"config unset topic {Later} {string.Join(' ', keys.Select(key => $"barnabas.schedule.{key}"))}");
 
-        var failback = $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute";
+        var failback = $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
         var remedy = (await East.AssertAsync(failback, "only in this cluster", code: 1)).Split('\'')[^2];
         await West.AssertAsync(remedy["barnabas ".Length..]);
         await East.AssertAsync(failback);

@@ -20,7 +20,7 @@ public sealed class MirroredShareGroupTests : MirroredClusters
 
         await West.AssertAsync("mirror promote dr --idle-seconds 0 --execute");
         Assert.Equal("c d", await WorkAsync(West, "jobs", 2));
-        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --execute");
+        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}");
         await East.AssertAsync("mirror promote dr --idle-seconds 0 --execute");
         Assert.Equal("e", await WorkAsync(East, "jobs", 1));
     }

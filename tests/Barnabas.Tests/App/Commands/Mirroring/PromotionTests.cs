@@ -1,3 +1,5 @@
+using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Shared;
 
@@ -55,6 +57,62 @@ public sealed class PromotionTests : MirroredClusters
 
         await East.Nodes.RestartAsync(1);
         await transaction.AbortAsync();
+    }
+
+    [Fact]
+    public async Task Detached_topic_has_no_mirror_keys_and_new_producers_do_not_collide_in_rebuilt_producer_state()
+    {
+        await East.WriteAsync("orders", "c");
+        await East.WriteAsync("orders", "d");
+        await MirrorAsync();
+        await West.AssertAsync($"mirror promote dr {Now}");
+        await West.AssertAsync("config unset topic orders barnabas.mirror.name", "barnabas mirror delete dr --detach", code: 1);
+        await West.AssertAsync("mirror delete dr --execute");
+        await West.AssertAsync("mirror delete dr --detach --execute", "detached 1 topic");
+        await OperatedCluster.UntilAsync(async () =>
+            !(await West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders"))).Any(entry => entry.Name.Contains("mirror")));
+
+        // A new replica, or one of Kafka, has only the batches.
+        await West.Nodes.KillAsync(1);
+        Array.ForEach(Directory.GetFiles(West.Nodes.DataDirectory, "*.snapshot", SearchOption.AllDirectories), File.Delete);
+        await West.Nodes.RestartAsync(1);
+        foreach (var value in (string[])["e", "f", "g"])
+        {
+            await West.WriteAsync("orders", value);
+        }
+
+        Assert.Equal("a b c d e f g", await West.ReadAsync("orders"));
+    }
+
+    [Fact]
+    public async Task Broker_discards_the_producer_IDs_that_it_had_before_the_mirror()
+    {
+        await West.AssertAsync("topic create own");
+        await West.WriteAsync("own", "x");
+        await East.WriteAsync("orders", "c");
+        await MirrorAsync();
+        var mirrored = await GetProducerIdsAsync();
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.WriteAsync("orders", "d");
+        Assert.DoesNotContain(Assert.Single(await GetProducerIdsAsync()), mirrored);
+
+        async Task<List<long>> GetProducerIdsAsync() =>
+            [.. (await West.Admin.Transactions.DescribeProducersAsync(new TopicPartition("orders", 0))).Select(each => each.ProducerId)];
+    }
+
+    [Fact]
+    public async Task State_topics_are_mirrored_and_a_collision_blocks_only_the_promotion_of_its_own_topic()
+    {
+        await West.AssertAsync("topic create a_b");
+        await CreateTopicAsync("_capture.shop", "-c cleanup.policy=compact");
+        await CreateTopicAsync("_mirror.copy", "-c cleanup.policy=compact");
+        await East.CommitAsync("billing", "orders", 1);
+        await MirrorAsync(".*");
+        await CreateTopicAsync("a.b");
+
+        await West.ExpectAsync("mirror promote dr", "this cluster lacks the source's topic a.b (cannot create the topic", code: 1);
+        var rows = await West.QueryAsync($"mirror promote dr --topics _.*,orders {Now}");
+        Assert.Equal(["_capture.shop", "_mirror.copy", "orders"], rows.Select(row => $"{row.GetProperty("topic")}"));
     }
 
     // Interrupts a planned promotion as soon as it waits for this reason, and asserts that it has not begun.
