@@ -142,7 +142,7 @@ internal static class ApiHandlers
         Broker(node => new AlterReplicaLogDirsHandler(node.Replicas)),
         Broker(node => new DescribeLogDirsHandler(node.Replicas, node.Directories, node.Admin.Config().LogDirs, node.Lookups)),
         Both(_ => new SaslAuthenticateHandler()),
-        Both(admin => new CreatePartitionsHandler(admin)),
+        new(node => new CreatePartitionsHandler(node.Admin) { ServesClients = true }, admin => new CreatePartitionsHandler(admin)),
         Both(admin => new CreateDelegationTokenHandler(admin)),
         Both(admin => new RenewDelegationTokenHandler(admin)),
         Both(admin => new ExpireDelegationTokenHandler(admin)),

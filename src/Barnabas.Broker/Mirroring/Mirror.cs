@@ -21,6 +21,7 @@ internal sealed class Mirror
 
     private readonly TargetCluster _local;
     private readonly ITransport _transport;
+    private readonly SynchronizerElection _election;
     private readonly Loop _sourceLoop;
     private readonly LoopTimer _reloadTimer;
     private MirrorConfig _config;
@@ -29,9 +30,9 @@ internal sealed class Mirror
     private MirrorFetchers _fetchers;
     private MirrorSynchronizer? _synchronizer;
 
-    public Mirror(MirrorConfig config, TargetCluster local, ITransport transport)
+    public Mirror(MirrorConfig config, TargetCluster local, ITransport transport, SynchronizerElection election)
     {
-        (_config, _local, _transport) = (config, local, transport);
+        (_config, _local, _transport, _election) = (config, local, transport, election);
         var hosts = local.Broker.Threads.Io;
         _sourceLoop = new Loop($"mirror-{config.Name}", hosts[config.Name.Sum(character => character) % hosts.Count], local.Broker.Clock);
         _reloadTimer = new LoopTimer(local.Loop, Reload);
@@ -100,8 +101,7 @@ internal sealed class Mirror
 
     private void Assign()
     {
-        var image = _local.Image;
-        var topics = MirrorTopic.FindAll(image, _config.Name);
+        var topics = MirrorTopic.FindAll(_local.Image, _config.Name);
         _fetchers.Assign(_config, _config.IsPaused ? [] :
         [
             .. from topic in topics
@@ -113,7 +113,7 @@ internal sealed class Mirror
                select new MirrorAssignment(replica, topic.Image.Partitions[index].LeaderEpoch, topic.Settings.SourceTopicId),
         ]);
 
-        if (image.Brokers.Values.Where(broker => !broker.IsFenced).Min(broker => (int?)broker.Id) == _local.NodeId)
+        if (_election.IsLocal())
         {
             (_synchronizer ??= new MirrorSynchronizer(_local, _config, _source)).Update(_config, _source, topics);
         }

@@ -17,6 +17,7 @@ internal sealed class MirrorManager
     private readonly ITransport _transport;
     private readonly SortedDictionary<string, Mirror> _mirrors = new(StringComparer.Ordinal);
     private readonly LoopTimer _refreshTimer;
+    private readonly SynchronizerElection _election;
     private int _isRefreshQueued;
     private bool _isStopped;
 
@@ -24,6 +25,7 @@ internal sealed class MirrorManager
     {
         (_local, _transport) = (local, transport);
         _refreshTimer = new LoopTimer(local.Loop, Reconcile);
+        _election = new SynchronizerElection(local, Refresh);
     }
 
     /// <summary>Schedules a reconciliation.</summary>
@@ -73,7 +75,7 @@ internal sealed class MirrorManager
         {
             if (!_mirrors.TryGetValue(config.Name, out var mirror))
             {
-                _mirrors[config.Name] = mirror = new Mirror(config, _local, _transport);
+                _mirrors[config.Name] = mirror = new Mirror(config, _local, _transport, _election);
             }
 
             mirror.Update(config);

@@ -31,6 +31,9 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     /// <summary>This broker's group coordinators.</summary>
     public GroupCoordinators Groups => groups;
 
+    /// <summary>The connections to the other brokers.</summary>
+    public BrokerConnections Brokers => brokers;
+
     public int NodeId => broker.Config.NodeId;
 
     /// <summary>The latest metadata.</summary>

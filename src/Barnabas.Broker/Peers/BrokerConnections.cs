@@ -18,11 +18,17 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
     /// Sends a request to a broker. <paramref name="done"/> runs on the connections' loop, with null if the request fails or times out.
     /// </summary>
     public void Send<TResponse>(int brokerId, IMessage request, long timeoutMs, Action<TResponse?> done, short maxVersion = short.MaxValue)
+        where TResponse : class, IMessage<TResponse> =>
+        Call<TResponse>(brokerId, request, timeoutMs, (response, _) => done(response), maxVersion);
+
+    /// <summary>Like <see cref="Send"/>, and also passes the reason why there is no response.</summary>
+    public void Call<TResponse>(
+        int brokerId, IMessage request, long timeoutMs, Action<TResponse?, PeerFailure> done, short maxVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse> => shared.Loop.Post(new ActionTask(() =>
     {
         if (getAddress(brokerId) is not { } address)
         {
-            done(null);
+            done(null, PeerFailure.Unreachable);
             return;
         }
 
@@ -32,7 +38,7 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
             _connections[brokerId] = connection = new PeerConnection(shared, address);
         }
 
-        connection.Send(new PeerCall<TResponse>(request, (response, _) => done(response)) { MaxVersion = maxVersion }, timeoutMs);
+        connection.Send(new PeerCall<TResponse>(request, done) { MaxVersion = maxVersion }, timeoutMs);
     }));
 
     /// <summary>Closes all connections and fails their pending requests.</summary>

@@ -85,7 +85,7 @@ public sealed class ConfigAdmin
     /// describe.
     /// </summary>
     internal async Task<Dictionary<(string Topic, string Key), string>> GetTopicValuesAsync(
-        IEnumerable<string> topics, string[] keys, CancellationToken cancel)
+        IEnumerable<string> topics, string[] keys, CancellationToken cancel, int? broker = null)
     {
         var request = new DescribeConfigsRequest
         {
@@ -94,7 +94,8 @@ public sealed class ConfigAdmin
                 ResourceType = (sbyte)ConfigKind.Topic, ResourceName = topic, ConfigurationKeys = [.. keys],
             })],
         };
-        var reply = await _calls.SendAsync<DescribeConfigsResponse>(RequestTarget.Any, request, _ => ErrorCode.None, _calls.Begin(cancel))
+        var target = broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any;
+        var reply = await _calls.SendAsync<DescribeConfigsResponse>(target, request, _ => ErrorCode.None, _calls.Begin(cancel))
             .ConfigureAwait(false);
         return reply.Results.SelectMany(topic => topic.Configs ?? [], (topic, config) => (topic.ResourceName, config.Name, config.Value))
             .ToDictionary(each => (each.ResourceName, each.Name), each => each.Value ?? "");

@@ -17,6 +17,9 @@ public static class MirrorKeys
     /// </summary>
     public const string TopicSettings = "topic.settings";
 
+    /// <summary>Continues with a dot and a number from 0. Its values identify the ACLs that the mirror has copied.</summary>
+    public const string CopiedAcls = "copied.acls";
+
     /// <summary>The entry of <see cref="TopicSettings"/> that is not a topic key.</summary>
     public const string ReplicationFactor = "replication.factor";
 

@@ -119,6 +119,12 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
             .Append(plan.Pending.Count > 0 ? file.FindProblem(mayExist: plan.HasBegun) : null));
         await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
         Console.Error.WriteLine(Terminal.Escape($"Options: {_options.Format(new MirrorDefinition(mirror, plan.Keys))}"));
+        foreach (var acl in plan.RevokedAcls)
+        {
+            Console.Error.WriteLine(Terminal.Escape("ACL to remove, because the other cluster lacks it: "
+                + $"allow {acl.Principal} {acl.Operation} on {acl.Resource} {acl.Name} from {acl.Host}"));
+        }
+
         var topics = !parsed.GetValue(_execute) ? plan.Pending
             : await ExecuteAsync(failback, new TailReader(admin, remote.Admin, token), file, token).ConfigureAwait(false);
         CreateTable(topics, plan).Print(parsed.GetValue(_format), parsed.InvocationConfiguration.Output);

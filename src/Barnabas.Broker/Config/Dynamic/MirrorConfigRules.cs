@@ -12,7 +12,7 @@ internal static class MirrorConfigRules
     private static readonly Lazy<ConfigTable> Table = new(() => ConfigTable.Read(MirrorEntityKeys.Rows));
 
     /// <summary>The keys that continue with a dot and any text.</summary>
-    private static readonly string[] Families = [MirrorKeys.TopicSettings];
+    private static readonly string[] Families = [MirrorKeys.TopicSettings, MirrorKeys.CopiedAcls];
 
     /// <summary>Returns the declaration of a key without its prefix, or null.</summary>
     public static ConfigKey? FindKey(string key) =>

@@ -27,6 +27,8 @@ internal static class MirrorEntityKeys
             The interval between synchronizations of topics, settings, group offsets and ACLs.
         connections | int | 4 | - | [1,...,64]
             The maximum number of fetch connections from one broker to one source broker.
+        copied.acls | string | null | -
+            Followed by a dot and a number: the hashes of the ACLs that the mirror has copied, and deletes when the source revokes them.
         topic.settings | string | null | -
             Followed by a dot and a topic's name: the settings that a failback or a resync keeps while the topic is copied again.
         security.protocol | string | PLAINTEXT | -

@@ -1,6 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Broker.Mirroring.Synchronizing.Acls;
 using Barnabas.Broker.Mirroring.Synchronizing.Groups;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
@@ -92,7 +93,7 @@ internal sealed class MirrorSynchronizer
         var context = new SyncContext(_local, source, _config, () => !_isStopped && !_config.IsPaused && _source == source);
         (_isSyncing, _isSyncDue) = (true, false);
         _topics.Run(context, (address, confirmed) => _groups.Run(context, confirmed, () =>
-            AclSynchronizer.Run(context, address, confirmed, [.. _groups.Groups], () => OnSynchronized(context.Result, startUs))));
+            AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))));
     }
 
     private void OnSynchronized(SyncResult result, long startUs)

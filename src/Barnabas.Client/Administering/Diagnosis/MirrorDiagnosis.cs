@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Client.Administering.Statistics;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Client.Administering.Diagnosis;
@@ -58,6 +59,12 @@ internal static class MirrorDiagnosis
         else if (mirror.Definition.IsPaused)
         {
             yield return new(About, $"mirror {name} is paused: resume it with 'barnabas mirror resume {name}'", IsProblem: false);
+        }
+
+        foreach (var node in mirror.Missing.Where(node => node.Reason == UnknownReason.NotSupported))
+        {
+            yield return new(About, $"broker {node.NodeId} runs Apache Kafka or an earlier version, so it would accept writes to the "
+                + $"topics of mirror {name} as their leader: upgrade or decommission it");
         }
 
         var stalled = active.Find(topic => mirror.GetState(topic) == MirrorStatusLine.Retrying);

@@ -35,6 +35,11 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
     {
         var keys = new Dictionary<string, string?>(plan.Keys) { [MirrorKeys.ClusterId] = plan.SourceClusterId };
         List<FailbackTopic> topics = [];
+        if (plan.RevokedAcls.Count > 0)
+        {
+            await admin.Acls.RemoveAsync(plan.RevokedAcls, cancellationToken).ConfigureAwait(false);
+        }
+
         if (plan.Pending.Count > 0)
         {
             foreach (var topic in plan.Pending.Where(topic => topic.CopyReason is not null))

@@ -59,4 +59,7 @@ internal sealed record FailbackPlan(
 {
     /// <summary>The other cluster's topics that the mirror selects, and whose names this cluster uses for other topics.</summary>
     public IReadOnlyList<string> Skipped { get; init; } = [];
+
+    /// <summary>The local grants that the other cluster has revoked since its promotion.</summary>
+    public IReadOnlyList<Acl> RevokedAcls { get; init; } = [];
 }

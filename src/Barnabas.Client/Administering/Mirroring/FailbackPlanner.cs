@@ -66,10 +66,16 @@ internal sealed class FailbackPlanner(
                 + "keeps; add --topics, --own-retention with true or false, and the mirror's other options");
         }
 
-        return await CompleteAsync(
+        var plan = await CompleteAsync(
             key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
             "If the clients have moved to the other cluster, stop the remaining producers. If that promotion was a mistake, "
                 + $"{DemotionAdvice} in the other cluster").ConfigureAwait(false);
+
+        // An existing mirror knows which ACLs are copies, and deletes them itself.
+        var mirror = new MirrorDefinition(name, plan.Keys);
+        return _existing is null && _problems.Count == 0 && mirror.CopiesAcls
+            ? plan with { RevokedAcls = await FindRevokedAclsAsync(mirror).ConfigureAwait(false) }
+            : plan;
     }
 
     /// <summary>Creates the plan of a demotion, and changes nothing.</summary>
@@ -227,6 +233,23 @@ internal sealed class FailbackPlanner(
         {
             Skipped = [.. isTaken[true]],
         };
+    }
+
+    private async Task<List<Acl>> FindRevokedAclsAsync(MirrorDefinition mirror)
+    {
+        var topics = _pending.Select(each => each.Local.Name).ToHashSet();
+        var isGroup = createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*");
+        var remaining = (await remote.Acls.ListAsync(cancellationToken).ConfigureAwait(false))
+            .ToLookup(acl => acl with { Name = "", IsPrefix = false });
+        return
+        [
+            .. from acl in await local.Acls.ListAsync(cancellationToken).ConfigureAwait(false)
+               where acl is { IsDenial: false, IsPrefix: false, Name: not "*" }
+               where acl.Resource == AclResource.Topic ? topics.Contains(acl.Name) : acl.Resource == AclResource.Group && isGroup(acl.Name)
+               where !remaining[acl with { Name = "" }].Any(other =>
+                   other.IsPrefix ? acl.Name.StartsWith(other.Name, StringComparison.Ordinal) : other.Name == "*" || other.Name == acl.Name)
+               select acl,
+        ];
     }
 
     private async Task CheckSchedulesAsync()

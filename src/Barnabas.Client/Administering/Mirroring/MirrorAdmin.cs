@@ -22,7 +22,9 @@ internal sealed class MirrorAdmin(Admin admin)
     private static readonly TimeSpan BrokerTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the mirrors, sorted by name. It needs DescribeConfigs on the cluster.</summary>
-    public Task<List<MirrorDefinition>> ListAsync(CancellationToken cancellationToken) => ListAsync(null, cancellationToken);
+    public async Task<List<MirrorDefinition>> ListAsync(CancellationToken cancellationToken) =>
+        await ListAsync(await MirrorBrokers.FindAsync(admin, cancellationToken).ConfigureAwait(false), cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Returns one mirror.</summary>
     /// <exception cref="ArgumentException">The mirror does not exist. The message suggests a similar name.</exception>
@@ -68,7 +70,8 @@ internal sealed class MirrorAdmin(Admin admin)
             .. new[] { MirrorTopicSettings.EndsKey, MirrorTopicSettings.PromotedEndsKey }
                 .SelectMany(key => MirrorTopicSettings.FormatOffsets(key, offsets), (_, pair) => pair.Key),
         ];
-        var values = await admin.Configs.GetTopicValuesAsync(topics.Select(topic => topic.Name), keys, cancellationToken)
+        var broker = await MirrorBrokers.FindAsync(admin, cancellationToken).ConfigureAwait(false);
+        var values = await admin.Configs.GetTopicValuesAsync(topics.Select(topic => topic.Name), keys, cancellationToken, broker)
             .ConfigureAwait(false);
         return
         [
@@ -234,7 +237,7 @@ internal sealed class MirrorAdmin(Admin admin)
         },
         cancellationToken);
 
-    /// <summary>Waits until a condition holds on each live broker. A broker that fails or stays behind is not an error.</summary>
+    /// <summary>Waits until a condition holds on each broker with mirrors. One that fails or stays behind is not an error.</summary>
     private async Task WaitForBrokersAsync(Func<int, CancellationToken, Task<bool>> condition, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -244,7 +247,8 @@ internal sealed class MirrorAdmin(Admin admin)
         {
             try
             {
-                while (!await condition(broker, limit.Token).ConfigureAwait(false))
+                var isSupported = await MirrorBrokers.IsSupportedAsync(admin, broker, limit.Token).ConfigureAwait(false);
+                while (isSupported && !await condition(broker, limit.Token).ConfigureAwait(false))
                 {
                     await Task.Delay(MinPollMs, limit.Token).ConfigureAwait(false);
                 }

@@ -15,6 +15,8 @@ internal sealed record MirrorDefinition(string Name, IReadOnlyDictionary<string,
 
     public bool IsPaused => IsTrue(MirrorKeys.Paused);
 
+    public bool CopiesAcls => IsTrue(MirrorKeys.Acls);
+
     public bool HasOwnRetention => IsTrue(MirrorKeys.OwnRetention);
 
     /// <summary>Returns the value of a key, or null if it is not set or is a secret.</summary>

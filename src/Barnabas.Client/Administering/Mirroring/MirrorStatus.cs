@@ -35,8 +35,13 @@ internal sealed record MirrorStatus(
     /// <summary>The <see cref="Stopwatch"/> timestamp before the brokers' reports were requested.</summary>
     public long RequestedAt { get; init; }
 
-    /// <summary>Why the last synchronization has failed, or null.</summary>
-    public string? Error => Synchronizer?.Error is { Length: > 0 } error && !Definition.IsPaused ? error : null;
+    /// <summary>Why the last synchronization has failed or is unknown, or null.</summary>
+    public string? Error => Synchronizer switch
+    {
+        _ when Definition.IsPaused => null,
+        null => "no broker reports that it synchronizes the topics, group offsets and ACLs",
+        { Error: var error } => error.Length > 0 ? error : null,
+    };
 
     /// <summary>The state of the whole mirror: the state of its topics that needs the most attention.</summary>
     public string State
@@ -72,7 +77,10 @@ internal sealed record MirrorStatus(
         var others = notes.Where(each => each.Key.Length > 0).ExceptBy(Topics.Select(topic => topic.Name), each => each.Key);
         IEnumerable<string> remarks =
         [
-            .. notes[""], .. Missing.Select(node => $"broker {node.NodeId} has not reported its partitions: {node.Message}"),
+            .. notes[""],
+            .. Missing.Select(node => node.Reason == UnknownReason.NotSupported
+                ? $"broker {node.NodeId} does not support mirrors, so it must not have replicas of mirror topics"
+                : $"broker {node.NodeId} has not reported its partitions: {node.Message}"),
             .. HiddenTopics.Select(topic => $"topic {topic} is omitted, because this principal lacks DescribeConfigs on it"),
         ];
         return

@@ -50,6 +50,17 @@ public static class PartitionCreation
         return response;
     }
 
+    /// <summary>
+    /// Rejects a client's request that would add partitions to a mirror topic. The controller cannot apply this rule, because it receives
+    /// the same request from the mirror.
+    /// </summary>
+    public static ApiError CheckClientRequest(MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic requested) =>
+        FindGrowing(image, requested.Name, requested.Count)
+            .Find(topic => image.Configs.FindMirrorTopic(topic.Name) is { IsReadOnly: true }) is { } mirrored
+            ? new ApiError(ErrorCode.PolicyViolation,
+                $"The mirror topic '{mirrored.Name}' has the partitions of its source. Add partitions in the source, or promote the topic.")
+            : ApiError.None;
+
     private static ApiError Extend(
         ControllerStateMachine stateMachine,
         RequestImage requestImage,

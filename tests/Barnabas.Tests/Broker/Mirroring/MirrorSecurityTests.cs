@@ -84,10 +84,9 @@ public sealed class MirrorSecurityTests : IAsyncLifetime, IDisposable
         await west.AwaitOffsetAsync("g", new GroupOffset(1));
         await west.AwaitSynchronizationAsync();
         await OperatedCluster.UntilAsync(async () => (await west.Admin.Acls.ListAsync()).Count == 5);
-
-        await _admin.Acls.RemoveAsync([others[0]]);
-        await AwaitTextAsync("the source does not have this ACL: deny User:app Write");
         Assert.Equal([others[0]], (await west.Admin.Acls.ListAsync()).Where(acl => acl.Principal != Principal));
+        await west.Admin.Acls.AddAsync([others[0] with { Principal = "User:local" }]);
+        await AwaitTextAsync("the source does not have this ACL: deny User:local Write");
         Assert.Null((await mirrors.FindAsync(Mirror, default)).Keys["sasl.jaas.config"]);
 
         Task AwaitTextAsync(string text) => west.AwaitStatusAsync(

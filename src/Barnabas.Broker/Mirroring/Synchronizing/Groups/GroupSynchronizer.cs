@@ -11,10 +11,11 @@ internal sealed class GroupSynchronizer(TargetCluster local)
     private readonly SourceRotation _rotation = new();
     private readonly OffsetSynchronizer[] _offsets = [new(new CommittedOffsetStore(local)), new(new ShareOffsetStore(local))];
     private readonly GroupConfigSynchronizer _configs = new();
+    private List<string> _listed = [];
     private bool _hasLocalGroups;
 
-    /// <summary>The source's groups that have offsets of mirror topics.</summary>
-    public IEnumerable<string> Groups => _offsets.SelectMany(offsets => offsets.Groups);
+    /// <summary>The source's groups of the last round, and those whose offsets were copied.</summary>
+    public IEnumerable<string> Groups => _listed.Union(_offsets.SelectMany(offsets => offsets.Groups));
 
     /// <summary>Copies the offsets of some topics, and the configuration of their groups. Errors are recorded in the context.</summary>
     public void Run(SyncContext context, List<MirrorTopic> topics, Action done)
@@ -73,6 +74,10 @@ internal sealed class GroupSynchronizer(TargetCluster local)
                 readers.UnionWith(found);
                 next();
             }),
-            () => _configs.Run(context, address, listed, readers, done)));
+            () =>
+            {
+                _listed = listed.ConvertAll(group => group.GroupId);
+                _configs.Run(context, address, listed, readers, done);
+            }));
     }
 }

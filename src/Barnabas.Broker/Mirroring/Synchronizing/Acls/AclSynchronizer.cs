@@ -1,0 +1,174 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Messages;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Broker.Mirroring.Synchronizing.Acls;
+
+/// <summary>
+/// Copies the source's ACLs for the mirrored topics and groups, and deletes the copies of revoked ones. Any other ACL that the source lacks
+/// is only reported. Stateless.
+/// </summary>
+internal static class AclSynchronizer
+{
+    private const int AclsPerRequest = 1_000;
+    private const sbyte Any = 1;
+
+    /// <summary>Runs one round, if the mirror copies ACLs, has topics to follow, and <paramref name="address"/> is not null.</summary>
+    public static void Run(SyncContext context, HostAndPort? address, List<MirrorTopic> topics, IEnumerable<string> groups, Action done)
+    {
+        if (!context.Config.CopiesAcls || address is null || topics.Count == 0)
+        {
+            done();
+            return;
+        }
+
+        var request = new DescribeAclsRequest
+        {
+            ResourceTypeFilter = Any, ResourceNameFilter = null, PatternTypeFilter = Any, PrincipalFilter = null, HostFilter = null,
+            Operation = Any, PermissionType = Any,
+        };
+        context.Source.Send<DescribeAclsResponse>(address, request, context.Local.Loop, (response, error) =>
+        {
+            if (response is { ErrorCode: ErrorCode.None } && context.IsActive()
+                && topics.TrueForAll(topic => topic.IsCurrent(context.Local.Image)))
+            {
+                var source = response.Resources.SelectMany(resource => resource.Acls, (resource, acl) => new AclEntry(
+                    (ResourceKind)resource.ResourceType, resource.ResourceName, (NamePattern)resource.PatternType, acl.Principal, acl.Host,
+                    (AclOperationCode)acl.Operation, acl.PermissionType == AclEntry.Deny));
+                Copy(context, [.. source], topics, groups, done);
+                return;
+            }
+
+            context.Result.AddError(error ?? response!.ErrorCode switch
+            {
+                ErrorCode.None => null,
+                ErrorCode.ClusterAuthorizationFailed =>
+                    "to copy ACLs, the mirror's principal needs the Describe permission on the source cluster",
+                ErrorCode.SecurityDisabled => "cannot copy ACLs, because the source has no authorizer",
+                var other => $"cannot read the source's ACLs: {other.ProtocolName()}",
+            });
+            done();
+        });
+    }
+
+    private static void Copy(
+        SyncContext context, List<AclEntry> source, List<MirrorTopic> topics, IEnumerable<string> sourceGroups, Action done)
+    {
+        var (image, selectsGroup) = (context.Local.Image, context.Config.CreateMatcher(MirrorKeys.Groups));
+        var (ledger, local) = (new AclLedger(image, context.Config.Name), image.Security.Acls.Select(AclEntry.From).ToHashSet());
+        var copies = local.Where(ledger.Contains).ToHashSet();
+
+        // After an error, the list of the source's groups may be incomplete.
+        var earlierGroups = copies.Where(acl => acl.Kind == ResourceKind.Group && context.Result.Error is not null).Select(acl => acl.Name);
+        var scope = new AclScope(
+            topics.Select(topic => topic.Name).ToHashSet(), sourceGroups.Concat(earlierGroups).Where(selectsGroup.Invoke).ToHashSet(),
+            selectsGroup);
+        var wanted = source.SelectMany(scope.Narrow).ToHashSet();
+        var missing = wanted.Except(local.SelectMany(scope.Narrow)).ToList();
+        var revoked = copies.Where(acl => scope.Narrow(acl).Except(wanted).Any()).ToList();
+        var promoted = image.Configs.GetMirrorTopics()
+            .FirstOrDefault(found => found.Settings.Mirror == context.Config.Name && !found.Settings.IsReadOnly).Topic;
+        if (promoted is not null && missing.RemoveAll(acl => acl.Kind == ResourceKind.Group) > 0)
+        {
+            context.Result.AddNote("", $"the ACLs of groups are not copied, because the topic '{promoted}' is promoted");
+        }
+
+        NoteOwnAcls(context, local.Except(copies), source, scope, wanted);
+
+        // A grant that both clusters have counts as a copy, because an earlier version or the mirror in the other direction may have
+        // created it. The ledger is written first, so that it has every copy after a crash.
+        var changes = ledger.GetChanges(copies.Concat(missing).Concat(wanted.Where(acl => !acl.IsDenial && local.Contains(acl))));
+        if (changes.Count == 0)
+        {
+            Apply(context, missing, revoked, done);
+            return;
+        }
+
+        context.Local.SetConfigs(ConfigResource.ClusterDefault, changes, error =>
+        {
+            // An older controller rejects the ledger, which must not stop the copying during an upgrade.
+            if (error.Error.IsRetriable())
+            {
+                context.Result.AddError("cannot record the copied ACLs", error);
+                done();
+                return;
+            }
+
+            Apply(context, missing, revoked, done);
+        });
+    }
+
+    private static void NoteOwnAcls(
+        SyncContext context, IEnumerable<AclEntry> own, List<AclEntry> source, AclScope scope, HashSet<AclEntry> wanted)
+    {
+        var image = context.Local.Image;
+        foreach (var acl in own)
+        {
+            if (scope.Narrow(acl).Except(wanted).Any())
+            {
+                context.Result.AddNote("", $"the source does not have this ACL: {acl}");
+            }
+            else if (acl is { Kind: ResourceKind.Topic, IsDenial: false } && AclScope.IsBroad(acl) && source.Contains(acl)
+                && image.Topics.All.FirstOrDefault(topic => acl.MatchesName(topic.Name) && !TopicNames.IsInternal(topic.Name)
+                    && image.Configs.FindMirrorTopic(topic.Name) is null) is { } opened)
+            {
+                context.Result.AddNote("", $"this ACL may be a copy, and also applies to this cluster's own topic '{opened.Name}': {acl}");
+            }
+        }
+    }
+
+    // Takes one step. The steps that restrict access come first, so that a grant never applies without its denials.
+    private static void Apply(SyncContext context, List<AclEntry> missing, List<AclEntry> revoked, Action done)
+    {
+        (bool Creates, List<AclEntry> Acls)[] steps =
+        [
+            (false, revoked.FindAll(acl => !acl.IsDenial)), (true, missing.FindAll(acl => acl.IsDenial)),
+            (true, missing.FindAll(acl => !acl.IsDenial)), (false, revoked.FindAll(acl => acl.IsDenial)),
+        ];
+        if (Array.Find(steps, step => step.Acls.Count > 0) is not (var creates, { } all))
+        {
+            done();
+            return;
+        }
+
+        var acls = all.Take(AclsPerRequest).ToList();
+        context.Result.IsIncomplete |= acls.Count < missing.Count + revoked.Count;
+        if (creates)
+        {
+            context.Local.SendToController<CreateAclsResponse>(
+                new CreateAclsRequest { Creations = acls.ConvertAll(ToCreation) },
+                (response, error) =>
+                    End("create", error, response?.Results.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage))));
+        }
+        else
+        {
+            context.Local.SendToController<DeleteAclsResponse>(
+                new DeleteAclsRequest { Filters = acls.ConvertAll(ToFilter) },
+                (response, error) =>
+                    End("delete", error, response?.FilterResults.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage))));
+        }
+
+        void End(string verb, ErrorCode error, IEnumerable<ApiError>? results)
+        {
+            context.Result.AddError($"cannot {verb} an ACL", results?.FirstOrDefault(each => !each.IsNone) ?? new ApiError(error, null));
+            done();
+        }
+    }
+
+    private static DeleteAclsRequest.DeleteAclsFilter ToFilter(AclEntry acl) => new()
+    {
+        ResourceTypeFilter = (sbyte)acl.Kind, ResourceNameFilter = acl.Name, PatternTypeFilter = (sbyte)acl.Pattern,
+        PrincipalFilter = acl.Principal, HostFilter = acl.Host, Operation = (sbyte)acl.Operation,
+        PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+    };
+
+    private static CreateAclsRequest.AclCreation ToCreation(AclEntry acl) => new()
+    {
+        ResourceType = (sbyte)acl.Kind, ResourceName = acl.Name, ResourcePatternType = (sbyte)acl.Pattern, Principal = acl.Principal,
+        Host = acl.Host, Operation = (sbyte)acl.Operation, PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+    };
+}
