@@ -111,7 +111,10 @@ internal static class MirrorChanges
             RecordPromotion(image, nowMs, next.Mirror, after);
         }
 
-        return existing is null ? null : CheckOffsets(topic, existing.Partitions.Length, old, Read(after.GetValueOrDefault)!);
+        // A log forgets its producers at the promoted end, which must not happen while the source's transactions continue.
+        var stored = Read(after.GetValueOrDefault)!;
+        Check.That(!stored.IsReadOnly || stored.PromotedEnds.Count == 0);
+        return existing is null ? null : CheckOffsets(topic, existing.Partitions.Length, old, stored);
     }
 
     private static bool IsMirrorKey(string key) => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal);

@@ -129,6 +129,9 @@ public sealed class MirrorLeader
             return false;
         }
 
+        // The source's retention must never apply to local records.
+        Check.That(SourceStartOffset == 0);
+
         // A replica is visible to producers just before its first turn.
         Advance();
         part.Error = _replica.CheckLeader(-1);
@@ -143,15 +146,12 @@ public sealed class MirrorLeader
     internal ErrorCode Append(MirrorAppendTask task)
     {
         _replica.Shard.Loop.CheckOwned();
-        var hasData = task.Batches.Length > 0 || task.EmptyUntil > Log.LogEndOffset;
-        var error = _replica.CheckLeader(task.LeaderEpoch);
-        error = error != ErrorCode.None ? error
-            : Settings is not { State: MirrorState.Mirroring } ? ErrorCode.PolicyViolation
-            : task.ExpectedEnd != Log.LogEndOffset ? ErrorCode.OffsetOutOfRange
-            : hasData && !_replica.State.HasMinIsr ? ErrorCode.NotEnoughReplicas
-            : hasData && !_replica.Shard.Health.FreeSpace.IsAvailable ? ErrorCode.KafkaStorageError
-            : task.Batches.Length > 0 ? Log.AppendMirrored(task.Batches, task.LeaderEpoch, _replica.Shard.Loop.NowWallMs).ErrorCode
-            : ErrorCode.None;
+        var error = FindAppendError(task);
+        if (error == ErrorCode.None && task.Batches.Length > 0)
+        {
+            error = Log.AppendMirrored(task.Batches, task.LeaderEpoch, _replica.Shard.Loop.NowWallMs).ErrorCode;
+        }
+
         if (error != ErrorCode.None)
         {
             return error;
@@ -162,6 +162,36 @@ public sealed class MirrorLeader
         _replica.PublishStaged();
         SkipTo(task.EmptyUntil);
         return _replica.CheckLeader(-1);
+    }
+
+    private ErrorCode FindAppendError(MirrorAppendTask task)
+    {
+        if (_replica.CheckLeader(task.LeaderEpoch) is var error and not ErrorCode.None)
+        {
+            return error;
+        }
+
+        if (Settings is not { State: MirrorState.Mirroring })
+        {
+            return ErrorCode.PolicyViolation;
+        }
+
+        if (task.ExpectedEnd != Log.LogEndOffset)
+        {
+            return ErrorCode.OffsetOutOfRange;
+        }
+
+        if (task.Batches.Length == 0 && task.EmptyUntil <= Log.LogEndOffset)
+        {
+            return ErrorCode.None;
+        }
+
+        if (!_replica.State.HasMinIsr)
+        {
+            return ErrorCode.NotEnoughReplicas;
+        }
+
+        return _replica.Shard.Health.FreeSpace.IsAvailable ? ErrorCode.None : ErrorCode.KafkaStorageError;
     }
 
     // Below min.insync.replicas, an eligible leader outside the ISR may have a longer log, which it would keep if it were elected.
@@ -234,6 +264,8 @@ public sealed class MirrorLeader
             return;
         }
 
+        // The leader's own batches never replace a mirrored one, and never enter a stopped or truncating log.
+        Check.That(offset >= Log.LogEndOffset && Settings?.State is MirrorState.Mirroring or MirrorState.Promoting or MirrorState.Promoted);
         var copy = BufferPool.RentUnpooled(batch.Length);
         batch.CopyTo(copy.Span);
         BatchStamp.SetBaseOffset(copy.Span, offset);
@@ -265,7 +297,10 @@ public sealed class MirrorLeader
                 return;
             }
 
+            // Only a failback removes records, and only from a topic that clients cannot write to.
+            Check.That(Settings is { State: MirrorState.Truncating } && _replica.State.IsLeader);
             Log.TruncateTo(end);
+            Check.That(Log.LogEndOffset <= end);
         }
         catch (IOException e)
         {

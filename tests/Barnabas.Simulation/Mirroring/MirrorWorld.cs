@@ -16,18 +16,26 @@ internal sealed class MirrorWorld
     private static readonly Dictionary<string, string> Settings = new() { ["default.replication.factor"] = "3" };
 
     private readonly WholeClusterWorld _west;
+    private readonly MirrorBug _bug;
     private readonly bool _isForced, _failsBack;
     private readonly MirrorOperator _eastOperator, _westOperator;
     private readonly ClusterClient[] _eastClients, _westClients;
 
     /// <summary>Creates clusters that have not started yet.</summary>
-    public MirrorWorld(ulong seed)
+    public MirrorWorld(ulong seed, MirrorBug bug = MirrorBug.None)
     {
+        _bug = bug;
         (_isForced, _failsBack) = (seed % 2 == 1, seed % 4 != 2);
-        East = new WholeClusterWorld(seed, cutsPowerOfAll: false, seed % 5 == 3 ? ClusterKind.DedicatedControllers : ClusterKind.Combined);
+        East = new WholeClusterWorld(seed, cutsPowerOfAll: false, seed % 5 == 3 ? ClusterKind.DedicatedControllers : ClusterKind.Combined)
+        {
+            WrapBrokerHandler = handler => MirrorBugs.WrapSource(bug, handler),
+        };
         _west = new WholeClusterWorld(
             ~seed, cutsPowerOfAll: false, seed % 5 == 4 ? ClusterKind.DedicatedControllers : ClusterKind.Combined, settings: Settings,
-            neighbor: East);
+            neighbor: East)
+        {
+            WrapBrokerHandler = handler => MirrorBugs.WrapTarget(bug, handler),
+        };
         (_eastOperator, _westOperator) = (new MirrorOperator(East), new MirrorOperator(_west));
         _eastClients = [.. CreateProducers(East), new MirrorCommitter(East)];
         _westClients = CreateProducers(_west);
@@ -103,7 +111,7 @@ internal sealed class MirrorWorld
         East.CreateTopic();
         Array.ForEach([.. _eastClients, _eastOperator, _westOperator], client => client.Start());
         East.RunUnderLoad(Random.Next(500));
-        _westOperator.SetMirror(GetKeys(East));
+        _westOperator.SetMirror([.. GetKeys(East), (MirrorKeys.Groups, _bug == MirrorBug.OffsetsNotCopied ? "" : null)]);
         _west.AwaitTopic();
         Array.ForEach([East, _west], world => new ClusterReassigner(world, world.Connections, Random.Split()).Start());
     }
@@ -140,7 +148,7 @@ internal sealed class MirrorWorld
 
     private void Promote()
     {
-        if (!_isForced)
+        if (!_isForced && _bug != MirrorBug.PromotionDoesNotWait)
         {
             East.IsWriting = false;
             _westOperator.Await(() => _eastClients.All(client => client.IsDone));
@@ -160,10 +168,11 @@ internal sealed class MirrorWorld
         _eastOperator.AwaitLeaders(report => report.IsSettled);
         East.RunUntil(() => _eastOperator.IsDone, "the old source is read-only");
 
+        var ends = _bug == MirrorBug.TailKept ? [.. East.Checker.Histories.Select(history => history.End)] : promoted.Ends;
         (East.Checker.IsTopicTruncated, _west.IsWriting) = (true, true);
         East.Events.After(Random.Next(4_000_000), () =>
         {
-            _eastOperator.SetState(MirrorState.Truncating, (MirrorTopicSettings.EndsKey, string.Join(',', promoted.Ends)));
+            _eastOperator.SetState(MirrorState.Truncating, (MirrorTopicSettings.EndsKey, string.Join(',', ends)));
             _eastOperator.SetMirror((MirrorKeys.Paused, null));
         });
         RunRound();

@@ -241,6 +241,8 @@ internal sealed class MirroredPartition
                 return;
             }
 
+            // The task is reused, so one append is in flight.
+            Check.That(_appendingFetcher is null);
             (_isBusy, _appending, _appendingFetcher, _sourceStart) = (true, batches, _fetcher, start);
             (_task.ExpectedEnd, _task.EmptyUntil, _task.SourceStartOffset) = (_end, emptyUntil, start);
             _task.Batches = new BytePiece(records.Pointer, batches.Length);
@@ -265,6 +267,7 @@ internal sealed class MirroredPartition
         (var fetcher, _appendingFetcher) = (_appendingFetcher!, null);
         if (_task.Error == ErrorCode.None)
         {
+            Check.That(_task.EndOffset >= _task.ExpectedEnd);
             (_awaitedEnd, _end, _errorCount) = (_appending.Length >= LargeResponseBytes ? _end : 0, _task.EndOffset, 0);
             _offset = Math.Max(_offset, _end);
             if (_appending.Last is { } last)

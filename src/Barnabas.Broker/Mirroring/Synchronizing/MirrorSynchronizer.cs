@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
@@ -81,6 +82,8 @@ internal sealed class MirrorSynchronizer
 
     private void Synchronize()
     {
+        // Overlapping rounds could store an older offset or ACL after a newer one.
+        Check.That(!_isSyncing);
         if (_config.IsPaused)
         {
             // A failback pauses the mirror, and changes the groups.

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Mirroring.Synchronizing.Groups;
 using Barnabas.Messages;
@@ -40,6 +41,9 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         var settings = topic.Settings;
         var current = reports.OfType<Mirrored>().Where(report => (MirrorState)report.State == settings.State).ToList();
         var isSettled = current.Count(report => report.IsSettled) == reports.Length;
+
+        // The stored offsets are identified only by their positions.
+        Check.That(!isSettled || current.Select(report => report.Partition).SequenceEqual(Enumerable.Range(0, reports.Length)));
         if (settings.State != MirrorState.Promoting && current.Find(report => report.IsFailed) is { } failed)
         {
             context.Fail(topic, failed.Error, done);

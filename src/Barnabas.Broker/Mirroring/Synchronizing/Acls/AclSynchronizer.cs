@@ -135,7 +135,9 @@ internal static class AclSynchronizer
             return;
         }
 
+        // A mirror never creates an ACL that can apply to this cluster's own resources.
         var acls = all.Take(AclsPerRequest).ToList();
+        Check.That(!creates || !acls.Exists(AclScope.IsBroad));
         context.Result.IsIncomplete |= acls.Count < missing.Count + revoked.Count;
         if (creates)
         {

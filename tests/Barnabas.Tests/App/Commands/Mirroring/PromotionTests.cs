@@ -1,6 +1,7 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
@@ -113,6 +114,21 @@ public sealed class PromotionTests : MirroredClusters
         await West.ExpectAsync("mirror promote dr", "this cluster lacks the source's topic a.b (cannot create the topic", code: 1);
         var rows = await West.QueryAsync($"mirror promote dr --topics _.*,orders {Now}");
         Assert.Equal(["_capture.shop", "_mirror.copy", "orders"], rows.Select(row => $"{row.GetProperty("topic")}"));
+    }
+
+    [Fact]
+    public async Task Partitions_are_added_only_in_the_source_and_a_topic_with_more_fails_instead_of_stalling_a_switch()
+    {
+        await MirrorAsync();
+        await West.AssertAsync("topic alter orders --partitions 3", "Add partitions in the source", code: 1);
+        await East.AssertAsync("topic alter orders --partitions 3");
+        await OperatedCluster.UntilAsync(async () => (await West.Admin.Topics.DescribeAsync("orders")).Partitions.Count == 3);
+
+        await East.AssertAsync("topic create wide -p 1");
+        var source = MirrorTopicSettings.FormatSource(East.Nodes.ClusterId, (await East.Admin.Topics.DescribeAsync("wide")).Id);
+        await West.AssertAsync(
+            $"topic create wide -p 2 -c barnabas.mirror.name=dr -c barnabas.mirror.state=mirroring -c barnabas.mirror.source={source}");
+        await West.AssertAsync($"mirror promote dr {Now}", "has 2 partitions, but the source's has 1", code: 1);
     }
 
     // Interrupts a planned promotion as soon as it waits for this reason, and asserts that it has not begun.
