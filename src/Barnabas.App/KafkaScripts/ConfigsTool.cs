@@ -68,20 +68,24 @@ internal static class ConfigsTool
             return 0;
         }
 
-        foreach (var item in name is not null ? [name] : kind == ConfigKind.Broker ? [.. known, ""] : known)
+        IReadOnlyList<string> names = name is not null ? [name] : kind == ConfigKind.Broker ? [.. known, ""] : [.. known];
+
+        // Only a broker itself knows its configuration, whereas any broker describes all topics and groups.
+        var batch = kind is ConfigKind.Broker or ConfigKind.BrokerLogger ? null
+            : await admin.Configs.TryDescribeAsync(kind, names, cancellationToken).ConfigureAwait(false);
+        foreach (var resource in names.Select(item => new ConfigResource(kind, item)))
         {
-            await DescribeAsync(admin, new ConfigResource(kind, item), type, option, arguments.Has("all"), output, cancellationToken)
-                .ConfigureAwait(false);
+            var configs = batch?[resource.Name].GetValue()
+                ?? await admin.Configs.DescribeAsync(resource, cancellationToken).ConfigureAwait(false);
+            Print(resource, configs, type, option, arguments.Has("all"), output);
         }
 
         return 0;
     }
 
-    private static async Task DescribeAsync(
-        Admin admin, ConfigResource resource, string type, string option, bool isAll, TextWriter output,
-        CancellationToken cancellationToken)
+    private static void Print(
+        ConfigResource resource, IReadOnlyList<ConfigEntry> configs, string type, string option, bool isAll, TextWriter output)
     {
-        var configs = await admin.Configs.DescribeAsync(resource, cancellationToken).ConfigureAwait(false);
         output.WriteLine(resource.Name.Length == 0
             ? $"Default configs for {type} in the cluster are:"
             : $"{(isAll ? "All" : "Dynamic")} configs for {option} {resource.Name} are:");

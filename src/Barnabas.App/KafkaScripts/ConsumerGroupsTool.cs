@@ -166,20 +166,16 @@ internal static class ConsumerGroupsTool
         };
     }
 
-    /// <summary>Describes a classic or consumer group. Kafka has separate tools for the other types.</summary>
+    /// <summary>Returns a classic or consumer group. Kafka has separate tools for the other types.</summary>
     /// <exception cref="InvalidDataException">The group is a share group or a streams group.</exception>
-    public static async Task<GroupInfo> DescribeAsync(Admin admin, string id, CancellationToken cancellationToken)
-    {
-        var group = await admin.Groups.DescribeAsync(id, cancellationToken).ConfigureAwait(false);
-        return group.Kind is not (GroupKind.Share or GroupKind.Streams) ? group
-            : throw new InvalidDataException($"Group {id} is not a consumer group. Use 'barnabas group' for share and streams groups.");
-    }
+    public static GroupInfo RequireConsumerGroup(GroupInfo group) => group.Kind is not (GroupKind.Share or GroupKind.Streams) ? group
+        : throw new InvalidDataException($"Group {group.Id} is not a consumer group. Use 'barnabas group' for share and streams groups.");
 
     private static async Task RejectOtherTypesAsync(Admin admin, string id, CancellationToken cancellationToken)
     {
         try
         {
-            await DescribeAsync(admin, id, cancellationToken).ConfigureAwait(false);
+            RequireConsumerGroup(await admin.Groups.DescribeAsync(id, cancellationToken).ConfigureAwait(false));
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
         {

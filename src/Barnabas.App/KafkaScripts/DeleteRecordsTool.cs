@@ -1,5 +1,4 @@
 using Barnabas.App.Records;
-using Barnabas.Client;
 
 namespace Barnabas.App.KafkaScripts;
 
@@ -16,24 +15,18 @@ internal static class DeleteRecordsTool
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         output.WriteLine("Executing records delete operation");
-        var results = await Task.WhenAll(offsets.Select(each => DeleteAsync(admin, each.Partition, each.Offset, token)))
-            .ConfigureAwait(false);
+        var deadline = admin.Calls.Begin(token);
+        var leaders = await admin.Calls.TryFindLeadersAsync([.. offsets.Select(each => each.Partition)], deadline).ConfigureAwait(false);
+        var starts = await admin.Topics.TryDeleteRecordsAsync(
+            offsets.Where(each => leaders[each.Partition].Failure is null).ToDictionary(), deadline).ConfigureAwait(false);
         output.WriteLine("Records delete operation completed:");
-        Array.ForEach(results, output.WriteLine);
-        return 0;
-    }
+        foreach (var (partition, _) in offsets)
+        {
+            output.WriteLine((leaders[partition].Failure ?? starts[partition].Failure) is { } failure
+                ? $"partition: {partition}\terror: {JavaStyleError.From(failure)}"
+                : $"partition: {partition}\tlow_watermark: {starts[partition].Value}");
+        }
 
-    private static async Task<string> DeleteAsync(Admin admin, TopicPartition partition, long offset, CancellationToken token)
-    {
-        try
-        {
-            var starts = await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [partition] = offset }, token)
-                .ConfigureAwait(false);
-            return $"partition: {partition}\tlow_watermark: {starts[partition]}";
-        }
-        catch (AdminException exception)
-        {
-            return $"partition: {partition}\terror: {JavaStyleError.From(exception)}";
-        }
+        return 0;
     }
 }

@@ -18,12 +18,19 @@ internal static class GroupDescriber
 
         return async (admin, groups, output, cancellationToken) =>
         {
+            var described = await admin.Groups.TryDescribeAsync(groups, cancellationToken).ConfigureAwait(false);
+            var found = described.Values.Where(each => each.Failure is null).Select(each => each.Value!).ToList();
+            var isVerbose = arguments.Has("verbose");
+            var tabulate = view switch
+            {
+                ["members"] => group => Members(group, isVerbose),
+                ["state"] => await ReadStatesAsync(admin, found, isVerbose, cancellationToken).ConfigureAwait(false),
+                _ => await ReadOffsetsAsync(admin, found, isVerbose, cancellationToken).ConfigureAwait(false),
+            };
             foreach (var id in groups)
             {
-                var group = await ConsumerGroupsTool.DescribeAsync(admin, id, cancellationToken).ConfigureAwait(false);
-                var table = view is ["members"] ? Members(group, arguments.Has("verbose"))
-                    : view is ["state"] ? await StateAsync(admin, group, arguments.Has("verbose"), cancellationToken).ConfigureAwait(false)
-                    : await OffsetsAsync(admin, group, arguments.Has("verbose"), cancellationToken).ConfigureAwait(false);
+                var group = ConsumerGroupsTool.RequireConsumerGroup(described[id].GetValue());
+                var table = tabulate(group);
                 if (group.Members.Count == 0 || group.State is GroupState.PreparingRebalance or GroupState.CompletingRebalance)
                 {
                     Console.Error.WriteLine(group.Members.Count == 0
@@ -37,26 +44,34 @@ internal static class GroupDescriber
         };
     }
 
-    private static async Task<ToolTable> OffsetsAsync(Admin admin, GroupInfo group, bool isVerbose, CancellationToken cancellationToken)
+    private static async Task<Func<GroupInfo, ToolTable>> ReadOffsetsAsync(
+        Admin admin, List<GroupInfo> groups, bool isVerbose, CancellationToken cancellationToken)
     {
-        var committed = isVerbose
-            ? await admin.Groups.GetOffsetsAsync(group.Id, cancellationToken).ConfigureAwait(false)
-            : new Dictionary<TopicPartition, GroupOffset>();
-        var table = new ToolTable([
-            ("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. isVerbose ? [("LEADER-EPOCH", 15)] : Array.Empty<(string, int)>(),
-            ("CURRENT-OFFSET", 15), ("LOG-END-OFFSET", 15), ("LAG", 15), ("CONSUMER-ID", 15), ("HOST", 15), ("CLIENT-ID", 0)]);
-        var lags = (await admin.Groups.GetLagAsync(group.Id, cancellationToken).ConfigureAwait(false)).OrderBy(lag => lag.Partition)
-            .ToList();
+        var reader = admin.Groups.CreateReader(cancellationToken);
+        var committed = isVerbose ? await reader.ReadCommittedAsync(groups.Select(group => group.Id)).ConfigureAwait(false) : null;
+        var lags = await reader.ReadLagsAsync(groups).ConfigureAwait(false);
 
         // Kafka computes the lag from the high watermark, even when a transaction is open.
         var ends = await admin.Topics.GetEndOffsetsAsync(
-            [.. lags.Where(lag => lag.End is not null).Select(lag => lag.Partition)], cancellationToken).ConfigureAwait(false);
+            [.. lags.Values.SelectMany(each => each.Value ?? []).Where(lag => lag.End is not null).Select(lag => lag.Partition)],
+            cancellationToken).ConfigureAwait(false);
+        return group => Offsets(group, lags[group.Id].GetValue(), ends, committed?[group.Id].GetValue());
+    }
+
+    private static ToolTable Offsets(
+        GroupInfo group, IReadOnlyList<GroupLag> lags, IReadOnlyDictionary<TopicPartition, long> ends,
+        IReadOnlyDictionary<TopicPartition, GroupOffset>? committed)
+    {
+        var isVerbose = committed is not null;
+        var table = new ToolTable([
+            ("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. isVerbose ? [("LEADER-EPOCH", 15)] : Array.Empty<(string, int)>(),
+            ("CURRENT-OFFSET", 15), ("LOG-END-OFFSET", 15), ("LAG", 15), ("CONSUMER-ID", 15), ("HOST", 15), ("CLIENT-ID", 0)]);
         foreach (var lag in lags)
         {
             long? end = ends.TryGetValue(lag.Partition, out var found) ? found : null;
             table.Add([
                 group.Id, lag.Partition.Topic, lag.Partition.Partition,
-                .. isVerbose ? [committed.GetValueOrDefault(lag.Partition)?.LeaderEpoch] : Array.Empty<object?>(),
+                .. isVerbose ? [committed!.GetValueOrDefault(lag.Partition)?.LeaderEpoch] : Array.Empty<object?>(),
                 lag.Committed, end, end - lag.Committed, lag.Member?.Id, lag.Member?.Host, lag.Member?.ClientId]);
         }
 
@@ -86,9 +101,23 @@ internal static class GroupDescriber
         return table;
     }
 
-    private static async Task<ToolTable> StateAsync(Admin admin, GroupInfo group, bool isVerbose, CancellationToken cancellationToken)
+    private static async Task<Func<GroupInfo, ToolTable>> ReadStatesAsync(
+        Admin admin, List<GroupInfo> groups, bool isVerbose, CancellationToken cancellationToken)
     {
-        var coordinator = await admin.Groups.FindCoordinatorAsync(group.Id, cancellationToken).ConfigureAwait(false);
+        var coordinators = new Dictionary<string, BrokerInfo>();
+        var batches = groups.Count == 0 ? [] : await BatchRouting.ToCoordinators(admin.Calls)
+            .GroupAsync([.. groups.Select(group => group.Id)], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        foreach (var batch in batches)
+        {
+            var coordinator = await admin.Groups.FindCoordinatorAsync(batch[0], cancellationToken).ConfigureAwait(false);
+            Array.ForEach(batch, id => coordinators[id] = coordinator);
+        }
+
+        return group => State(group, coordinators[group.Id], isVerbose);
+    }
+
+    private static ToolTable State(GroupInfo group, BrokerInfo coordinator, bool isVerbose)
+    {
         var table = new ToolTable([
             ("GROUP", 15), ("COORDINATOR (ID)", 25), ("ASSIGNMENT-STRATEGY", 20), ("STATE", 20),
             .. isVerbose ? [("GROUP-EPOCH", 15), ("TARGET-ASSIGNMENT-EPOCH", 25)] : Array.Empty<(string, int)>(), ("#MEMBERS", 0)]);

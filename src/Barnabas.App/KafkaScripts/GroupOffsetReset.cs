@@ -37,24 +37,17 @@ internal static class GroupOffsetReset
                 : null;
             var table = new ToolTable(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
             var exported = new StringWriter { NewLine = "\n" };
-            foreach (var group in groups)
+            var inactive = await SelectInactiveAsync(admin, groups, output, cancellationToken).ConfigureAwait(false);
+            foreach (var group in inactive.Where(group => files?.ContainsKey(group) == false))
             {
-                if (await GetStateAsync(admin, group, cancellationToken)
-                    .ConfigureAwait(false) is not (GroupState.Empty or GroupState.Dead) and var state)
-                {
-                    output.WriteLine(
-                        $"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
-                    continue;
-                }
+                output.WriteLine($"\nError: No reset plan for group {group} found");
+            }
 
-                if (files?.ContainsKey(group) == false)
-                {
-                    output.WriteLine($"\nError: No reset plan for group {group} found");
-                    continue;
-                }
-
-                var plan = await PlanAsync(admin, group, strategy, files?[group] ?? [], arguments, output, cancellationToken)
-                    .ConfigureAwait(false);
+            inactive.RemoveAll(group => files?.ContainsKey(group) == false);
+            var plans = inactive.Count == 0 ? []
+                : await PlanAsync(admin, inactive, strategy, files, arguments, output, cancellationToken).ConfigureAwait(false);
+            foreach (var (group, plan) in plans)
+            {
                 if (arguments.Has("execute") && plan.Count > 0)
                 {
                     await admin.Groups.SetOffsetsAsync(group, plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)),
@@ -103,13 +96,15 @@ internal static class GroupOffsetReset
         }
     }
 
-    private static async Task<Dictionary<TopicPartition, long>> PlanAsync(
-        Admin admin, string group, string strategy, Dictionary<TopicPartition, long> fileOffsets, ToolOptions arguments, TextWriter output,
-        CancellationToken cancellationToken)
+    private static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> PlanAsync(
+        Admin admin, List<string> groups, string strategy, Dictionary<string, Dictionary<TopicPartition, long>>? files,
+        ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var committed = await admin.Groups.GetOffsetsAsync(group, cancellationToken).ConfigureAwait(false);
-        TopicPartition[] partitions = [.. strategy == "from-file" ? fileOffsets.Keys : arguments.Has("all-topics") ? committed.Keys
-            : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false)];
+        var committed = (await admin.Groups.CreateReader(cancellationToken).ReadCommittedAsync(groups).ConfigureAwait(false)).GetValues();
+        var named = files is not null || arguments.Has("all-topics") ? null
+            : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        IEnumerable<TopicPartition> Select(string group) => named?.Distinct() ?? files?[group].Keys ?? committed[group].Keys;
+        TopicPartition[] partitions = [.. groups.SelectMany(Select).Distinct()];
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var times = ReadTime(strategy, arguments) is { } time
@@ -122,19 +117,19 @@ internal static class GroupOffsetReset
         }
 
         var number = strategy is "to-offset" or "shift-by" ? ParseNumber(arguments.GetValue(strategy)!, strategy) : 0;
-        return partitions.Distinct().ToDictionary(partition => partition, partition => (long)Int128.Clamp(
+        return groups.ToDictionary(group => group, group => Select(group).ToDictionary(each => each, partition => (long)Int128.Clamp(
             strategy switch
             {
                 "to-earliest" => starts[partition],
                 "to-offset" => number,
-                "shift-by" => (Int128)number + (committed.GetValueOrDefault(partition)
+                "shift-by" => (Int128)number + (committed[group].GetValueOrDefault(partition)
                     ?? throw new ArgumentException(
                         $"Cannot shift offset for partition {partition} since there is no current committed offset")).Offset,
-                "to-current" => committed.GetValueOrDefault(partition)?.Offset ?? ends[partition],
-                "from-file" => fileOffsets[partition],
+                "to-current" => committed[group].GetValueOrDefault(partition)?.Offset ?? ends[partition],
+                "from-file" => files![group][partition],
                 _ => times.GetValueOrDefault(partition, ends[partition]),
             },
-            starts[partition], ends[partition]));
+            starts[partition], ends[partition])));
     }
 
     private static async Task<IReadOnlyList<TopicPartition>> ResolvePartitionsAsync(
@@ -144,16 +139,26 @@ internal static class GroupOffsetReset
         return unknown.Count == 0 ? known : throw new InvalidDataException(new JavaStyleError(ErrorCode.UnknownTopicOrPartition).Message);
     }
 
-    private static async Task<GroupState> GetStateAsync(Admin admin, string group, CancellationToken cancellationToken)
+    private static async Task<List<string>> SelectInactiveAsync(
+        Admin admin, IReadOnlyList<string> groups, TextWriter output, CancellationToken cancellationToken)
     {
-        try
+        var inactive = new List<string>();
+        foreach (var (group, result) in await admin.Groups.TryDescribeAsync(groups, cancellationToken).ConfigureAwait(false))
         {
-            return (await ConsumerGroupsTool.DescribeAsync(admin, group, cancellationToken).ConfigureAwait(false)).State;
+            var state = result.Error == ErrorCode.GroupIdNotFound ? GroupState.Dead
+                : ConsumerGroupsTool.RequireConsumerGroup(result.GetValue()).State;
+            if (state is GroupState.Empty or GroupState.Dead)
+            {
+                inactive.Add(group);
+            }
+            else
+            {
+                output.WriteLine(
+                    $"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
+            }
         }
-        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
-        {
-            return GroupState.Dead;
-        }
+
+        return inactive;
     }
 
     private static DateTimeOffset? ReadTime(string strategy, ToolOptions arguments)

@@ -144,18 +144,23 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
     private async Task MoveDirsAsync(IEnumerable<(TopicPartition Partition, int Broker, string Path)> moves)
     {
         var timeout = TimeSpan.FromMilliseconds(Math.Clamp(arguments.GetLong("timeout") ?? DefaultDirTimeoutMs, 0, int.MaxValue));
-        foreach (var (partition, broker, path) in moves)
+        foreach (var target in moves.GroupBy(move => (move.Broker, move.Path), move => move.Partition))
         {
+            var (broker, path) = target.Key;
             try
             {
-                await admin.Replicas.MoveToLogDirAsync(broker, path, [partition], token).WaitAsync(timeout, token).ConfigureAwait(false);
+                await admin.Replicas.MoveToLogDirAsync(broker, path, [.. target], token).WaitAsync(timeout, token).ConfigureAwait(false);
             }
             catch (TimeoutException)
             {
-                throw new IOException($"Timed out before log directory move could be started for: {partition}-{broker}");
+                throw new IOException(
+                    $"Timed out before log directory move could be started for: {Join(target.Select(each => $"{each}-{broker}"))}");
             }
 
-            output.WriteLine($"Successfully started moving log directory to {path} for replica {partition} with broker {broker} ");
+            foreach (var partition in target)
+            {
+                output.WriteLine($"Successfully started moving log directory to {path} for replica {partition} with broker {broker} ");
+            }
         }
     }
 

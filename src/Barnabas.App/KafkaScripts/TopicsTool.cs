@@ -149,10 +149,10 @@ internal static class TopicsTool
         var reassignments =
             (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
         topics = [.. topics.Select(topic => topic.WithReassignments(reassignments))];
-        var settings = topics.Select(topic => admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken)).ToList();
-        await Task.WhenAll(settings).ConfigureAwait(false);
+        var settings = (await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
+            .ConfigureAwait(false)).GetValues();
         var filters = PartitionFilters.Where(arguments.Has).ToList();
-        foreach (var (topic, configs) in topics.Zip(settings.Select(task => task.Result)))
+        foreach (var (topic, configs) in topics.Select(topic => (topic, settings[topic.Name])))
         {
             var changed = configs.Where(config => config.Source != ConfigSource.Default).ToList();
             if (filters.Count == 0 && (changed.Count > 0 || !arguments.Has("topics-with-overrides")))

@@ -27,6 +27,13 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         client.SendAsync<TResponse>(target, _ => request, response => GetRetriableError(response, error), deadline.RemainingMs,
             deadline.CancellationToken, highestVersion);
 
+    /// <summary>Sends a request that is created for each attempt, and retries transient errors.</summary>
+    public Task<TResponse> SendAsync<TResponse>(
+        RequestTarget target, Func<short, IMessage> request, Func<TResponse, ErrorCode> error, Deadline deadline, short highestVersion)
+        where TResponse : class, IMessage<TResponse> =>
+        client.SendAsync<TResponse>(target, request, response => GetRetriableError(response, error), deadline.RemainingMs,
+            deadline.CancellationToken, highestVersion);
+
     /// <summary>Sends a request about one item, and returns a successful response.</summary>
     /// <exception cref="AdminException">The response contains an error.</exception>
     public Task<TResponse> SendAsync<TResponse>(
@@ -137,18 +144,21 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
 
     /// <summary>Refreshes the leaders of the partitions.</summary>
     /// <exception cref="AdminException">Some partitions do not exist.</exception>
-    public async Task FindLeadersAsync(IReadOnlyCollection<TopicPartition> partitions, Deadline deadline)
+    public async Task FindLeadersAsync(IReadOnlyCollection<TopicPartition> partitions, Deadline deadline) =>
+        (await TryFindLeadersAsync(partitions, deadline).ConfigureAwait(false)).GetValues();
+
+    /// <summary>Returns the leader of each partition, which is -1 if there is none, or the reason why the partition is unknown.</summary>
+    public async Task<Dictionary<TopicPartition, ItemResult<int>>> TryFindLeadersAsync(
+        IReadOnlyCollection<TopicPartition> partitions, Deadline deadline)
     {
         var view = await GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline).ConfigureAwait(false);
-        var failures = new AdminFailureCollector();
-        foreach (var partition in partitions)
+        return partitions.Distinct().Select(partition =>
         {
             var topic = view.Topics[partition.Topic];
-            var isMissing = topic.Error == ErrorCode.None && (uint)partition.Partition >= topic.Partitions.Length;
-            failures.Check($"{partition}", isMissing ? ErrorCode.UnknownTopicOrPartition : topic.Error);
-        }
-
-        failures.ThrowIfAny();
+            var found = topic.Partitions.ElementAtOrDefault(partition.Partition);
+            var error = topic.Error == ErrorCode.None && found is null ? ErrorCode.UnknownTopicOrPartition : topic.Error;
+            return ItemResult.Create(partition, error, null, found?.Leader ?? -1);
+        }).ToDictionary();
     }
 
     /// <summary>Looks up offsets by timestamp, waiting for a leader where a partition has none.</summary>
@@ -191,7 +201,7 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// <summary>
     /// Whether an admin operation retries an error. Some errors that Kafka marks as retriable, such as an unknown topic, are not retried.
     /// </summary>
-    private static bool IsTransient(ErrorCode error) => error.IsRetriable() && error is not (
+    public static bool IsTransient(ErrorCode error) => error.IsRetriable() && error is not (
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.ElectionNotNeeded
             or ErrorCode.PreferredLeaderNotAvailable
         or ErrorCode.EligibleLeadersNotAvailable);

@@ -41,11 +41,14 @@ internal sealed class AdminFailureCollector
         }
     }
 
+    /// <summary>Returns the exception for the failures, or null if there are none.</summary>
+    public AdminException? ToException() => _failures.Count > 0 ? new AdminException(_failures) : null;
+
     public void ThrowIfAny()
     {
-        if (_failures.Count > 0)
+        if (ToException() is { } exception)
         {
-            throw new AdminException(_failures);
+            throw exception;
         }
     }
 }

@@ -30,8 +30,34 @@ public sealed class ConfigAdmin
             response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
             _calls.Begin(cancel))
             .ConfigureAwait(false);
-        return [.. (AdminCalls.GetSingle(reply.Results).Configs ?? []).Select(config => ToEntry(resource, config))
-            .OrderBy(config => config.Name, StringComparer.Ordinal)];
+        return ToEntries(resource, AdminCalls.GetSingle(reply.Results));
+    }
+
+    /// <summary>Returns the configuration of many topics or groups, by name, with one request.</summary>
+    internal async Task<Dictionary<string, ItemResult<IReadOnlyList<ConfigEntry>>>> TryDescribeAsync(
+        ConfigKind kind, IEnumerable<string> names, CancellationToken cancel)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [.. names.Distinct().Select(name => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = (sbyte)kind, ResourceName = name, ConfigurationKeys = null,
+            })],
+            IncludeSynonyms = true,
+        };
+        if (request.Resources.Count == 0)
+        {
+            return [];
+        }
+
+        var reply = await _calls.SendAsync<DescribeConfigsResponse>(
+            RequestTarget.Any, request, response => AdminCalls.FindTransientError(response.Results.Select(each => each.ErrorCode)),
+            _calls.Begin(cancel)).ConfigureAwait(false);
+        return reply.Results.ToDictionary(each => each.ResourceName, each =>
+        {
+            var resource = new ConfigResource(kind, each.ResourceName);
+            return ItemResult.Create(resource, each.ErrorCode, each.ErrorMessage, ToEntries(resource, each)).Result;
+        });
     }
 
     /// <summary>
@@ -121,6 +147,9 @@ public sealed class ConfigAdmin
         resource.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger
         && int.TryParse(resource.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? new RequestTarget.Node(id) : fallback;
+
+    private static IReadOnlyList<ConfigEntry> ToEntries(ConfigResource resource, DescribeConfigsResponse.DescribeConfigsResult result) =>
+        [.. (result.Configs ?? []).Select(config => ToEntry(resource, config)).OrderBy(config => config.Name, StringComparer.Ordinal)];
 
     private static ConfigEntry ToEntry(ConfigResource resource, DescribeConfigsResponse.DescribeConfigsResourceResult config)
     {

@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using Barnabas.Base;
 using Barnabas.Client.Connections;
-using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
@@ -9,11 +8,8 @@ namespace Barnabas.Client.Administering;
 /// <summary>Manages classic, consumer, share and streams groups, their members and their offsets. Immutable.</summary>
 public sealed class GroupAdmin
 {
-    /// <summary>The last version of OffsetCommit and OffsetFetch that identifies topics by name.</summary>
+    /// <summary>The last version of OffsetCommit that identifies topics by name.</summary>
     private const short LastVersionWithTopicNames = 9;
-
-    /// <summary>The first version of OffsetFetch that takes a list of groups.</summary>
-    private const short FirstVersionWithGroupList = 8;
 
     private readonly AdminCalls _calls;
     private readonly ShareGroupAdmin _shares;
@@ -32,8 +28,8 @@ public sealed class GroupAdmin
 
     /// <summary>Describes a group of any type, its members and their assignments.</summary>
     /// <exception cref="BarnabasException">The group does not exist.</exception>
-    public Task<GroupInfo> DescribeAsync(string group, CancellationToken cancel = default) =>
-        GroupDescriptions.DescribeAsync(_calls, group, _calls.Begin(cancel));
+    public async Task<GroupInfo> DescribeAsync(string group, CancellationToken cancel = default) =>
+        (await TryDescribeAsync([group], cancel).ConfigureAwait(false))[group].GetValue();
 
     /// <summary>Returns the broker that coordinates a group.</summary>
     public async Task<BrokerInfo> FindCoordinatorAsync(string group, CancellationToken cancel = default)
@@ -52,9 +48,9 @@ public sealed class GroupAdmin
         string group, CancellationToken cancellationToken = default)
     {
         var deadline = _calls.Begin(cancellationToken);
-        var committed = await GetCommittedOffsetsAsync(group, deadline).ConfigureAwait(false);
+        var committed = (await CreateReader(deadline).ReadCommittedAsync([group]).ConfigureAwait(false))[group].GetValue();
         return committed.Count == 0 && await IsShareGroupAsync(group, deadline).ConfigureAwait(false)
-            ? ToGroupOffsets(await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false))
+            ? GroupOffsetReader.ToGroupOffsets(await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false))
             : committed;
     }
 
@@ -63,27 +59,8 @@ public sealed class GroupAdmin
     public async Task<IReadOnlyList<GroupLag>> GetLagAsync(string group, CancellationToken cancellationToken = default)
     {
         var deadline = _calls.Begin(cancellationToken);
-        var described = await GroupDescriptions.DescribeAsync(_calls, group, deadline).ConfigureAwait(false);
-        var shared = described.Kind == GroupKind.Share ? await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false) : null;
-        var committed = shared is null ? await GetCommittedOffsetsAsync(group, deadline).ConfigureAwait(false) : ToGroupOffsets(shared);
-        var owners = described.Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
-            .ToLookup(each => each.partition, each => each.member);
-        TopicPartition[] partitions = [.. (shared?.Keys ?? committed.Keys).Union(owners.Select(owner => owner.Key)).Order()];
-        var view = await _calls.GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline)
-            .ConfigureAwait(false);
-        TopicPartition[] withLeader = [.. partitions.Where(
-            partition => view.Topics[partition.Topic].Partitions.ElementAtOrDefault(partition.Partition) is { Leader: >= 0 })];
-        var startsTask = _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Earliest), deadline);
-        var ends = await _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline,
-            readsCommitted: shared is null).ConfigureAwait(false);
-        var starts = await startsTask.ConfigureAwait(false);
-        return [.. partitions.Select(partition => new GroupLag(
-            partition, committed.GetValueOrDefault(partition)?.Offset, ends.TryGetValue(partition, out var found) ? found.Offset : null,
-            owners[partition].FirstOrDefault())
-        {
-            Start = starts.GetValueOrDefault(partition).Offset, ShareLag = shared?.GetValueOrDefault(partition)?.Lag,
-            ShareMembers = shared is null ? null : [.. owners[partition]],
-        })];
+        var described = (await GroupDescriptions.DescribeAsync(_calls, [group], deadline).ConfigureAwait(false))[group].GetValue();
+        return (await CreateReader(deadline).ReadLagsAsync([described]).ConfigureAwait(false))[group].GetValue();
     }
 
     /// <summary>
@@ -170,17 +147,12 @@ public sealed class GroupAdmin
 
     /// <summary>Deletes groups and their offsets.</summary>
     /// <exception cref="AdminException">Some groups still have members, or do not exist.</exception>
-    public Task DeleteAsync(IReadOnlyCollection<string> groups, CancellationToken cancel = default)
+    public async Task DeleteAsync(IReadOnlyCollection<string> groups, CancellationToken cancel = default)
     {
-        var deadline = _calls.Begin(cancel);
-        return AdminCalls.ForEachAsync(groups, async group =>
-        {
-            await _calls.SendAsync<DeleteGroupsResponse>(
-                GetCoordinatorTarget(group), new DeleteGroupsRequest { GroupsNames = [group] }, group,
-                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-                deadline).ConfigureAwait(false);
-            return true;
-        });
+        var request = new BatchedRequest<string, DeleteGroupsResponse, bool>(
+            _calls, _calls.Begin(cancel), (ids, _) => new DeleteGroupsRequest { GroupsNames = [.. ids] },
+            (response, _) => response.Results.Select(each => ItemResult.Create(each.GroupId, each.ErrorCode, each.ErrorMessage, true)));
+        (await request.SendAsync(groups, BatchRouting.ToCoordinators(_calls)).ConfigureAwait(false)).GetValues();
     }
 
     /// <summary>
@@ -210,6 +182,14 @@ public sealed class GroupAdmin
         failures.ThrowIfAny();
     }
 
+    /// <summary>Describes groups, with the same few requests per coordinator for any number of them.</summary>
+    internal Task<Dictionary<string, ItemResult<GroupInfo>>> TryDescribeAsync(
+        IReadOnlyCollection<string> groups, CancellationToken cancel) =>
+        GroupDescriptions.DescribeAsync(_calls, groups, _calls.Begin(cancel));
+
+    /// <summary>Returns a reader of the offsets and the lag of many groups.</summary>
+    internal GroupOffsetReader CreateReader(CancellationToken cancel) => CreateReader(_calls.Begin(cancel));
+
     /// <summary>Lists the groups that one broker coordinates.</summary>
     internal async Task<IReadOnlyList<GroupSummary>> ListAsync(int broker, Deadline deadline)
     {
@@ -226,17 +206,14 @@ public sealed class GroupAdmin
 
     private static RequestTarget.Coordinator GetCoordinatorTarget(string group) => new(CoordinatorKind.Group, group);
 
-    private static Dictionary<TopicPartition, GroupOffset> ToGroupOffsets(IReadOnlyDictionary<TopicPartition, ShareGroupOffset> offsets) =>
-        offsets.Where(each => each.Value.StartOffset is not null)
-            .ToDictionary(each => each.Key, each => new GroupOffset(each.Value.StartOffset!.Value));
+    private GroupOffsetReader CreateReader(Deadline deadline) => new(_calls, _shares, deadline);
 
-    private async Task<bool> IsShareGroupAsync(string group, Deadline deadline) =>
-        await GroupDescriptions.FindShareGroupAsync(_calls, GetCoordinatorTarget(group), deadline).ConfigureAwait(false) is not null;
+    private Task<bool> IsShareGroupAsync(string group, Deadline deadline) => GroupDescriptions.IsShareGroupAsync(_calls, group, deadline);
 
     private async Task DeleteShareOffsetsAsync(string group, IReadOnlyCollection<TopicPartition> partitions, Deadline deadline)
     {
         var topics = partitions.Select(partition => partition.Topic).ToHashSet();
-        var known = ToGroupOffsets(await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false)).Keys;
+        var known = GroupOffsetReader.ToGroupOffsets(await _shares.GetOffsetsAsync(group, deadline).ConfigureAwait(false)).Keys;
         foreach (var omitted in known.Where(partition => topics.Contains(partition.Topic)).Except(partitions))
         {
             AdminFailureCollector.ThrowIf(
@@ -244,36 +221,6 @@ public sealed class GroupAdmin
         }
 
         await _shares.DeleteOffsetsAsync(group, topics, deadline).ConfigureAwait(false);
-    }
-
-    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetCommittedOffsetsAsync(string group, Deadline deadline)
-    {
-        var reply = await _calls.SendAsync<OffsetFetchResponse>(
-            GetCoordinatorTarget(group),
-            version => version >= FirstVersionWithGroupList
-                ? new OffsetFetchRequest { Groups = [new() { GroupId = group, MemberEpoch = -1, Topics = null }] }
-                : new OffsetFetchRequest { GroupId = group, Topics = null },
-            group, response => (response.Groups is [var first, ..] ? first.ErrorCode : response.ErrorCode, null), deadline,
-            LastVersionWithTopicNames)
-            .ConfigureAwait(false);
-        var partitions = reply.Groups is [var found, ..]
-            ? found.Topics.SelectMany(topic => topic.Partitions.Select(each =>
-                (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)))
-            : reply.Topics.SelectMany(topic => topic.Partitions.Select(each =>
-                (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)));
-        var failures = new AdminFailureCollector();
-        var offsets = new Dictionary<TopicPartition, GroupOffset>();
-        foreach (var (topic, index, error, offset, leaderEpoch, metadata) in partitions)
-        {
-            var partition = new TopicPartition(topic, index);
-            if (failures.Check($"{partition}", error) && offset >= 0)
-            {
-                offsets[partition] = new GroupOffset(offset, metadata ?? "") { LeaderEpoch = leaderEpoch < 0 ? null : leaderEpoch };
-            }
-        }
-
-        failures.ThrowIfAny();
-        return offsets;
     }
 
     /// <summary>The former name of <see cref="GetOffsetsAsync(string, CancellationToken)"/>.</summary>

@@ -5,62 +5,95 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Describes a group whose protocol is not known in advance. Stateless.</summary>
+/// <summary>Describes groups whose protocols are not known in advance. Stateless.</summary>
 internal static class GroupDescriptions
 {
     /// <summary>
     /// Sends the describe requests of both consumer protocols concurrently, then those of share and streams groups, and uses the response
-    /// that matches the group.
+    /// that matches each group.
     /// </summary>
-    public static async Task<GroupInfo> DescribeAsync(AdminCalls calls, string group, Deadline deadline)
+    public static async Task<Dictionary<string, ItemResult<GroupInfo>>> DescribeAsync(
+        AdminCalls calls, IReadOnlyCollection<string> groups, Deadline deadline)
     {
-        var target = new RequestTarget.Coordinator(CoordinatorKind.Group, group);
-        var classicTask = calls.SendAsync<DescribeGroupsResponse>(
-            target, new DescribeGroupsRequest { Groups = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode, deadline);
-        var consumerTask = AdminCalls.IfSupportedAsync(calls.SendAsync<ConsumerGroupDescribeResponse>(
-            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode,
-            deadline));
-        var classic = AdminCalls.GetSingle((await classicTask.ConfigureAwait(false)).Groups);
-        if (await consumerTask.ConfigureAwait(false) is { Groups: [{ ErrorCode: ErrorCode.None } consumer, ..] })
-        {
-            var state = StateNames.Parse<GroupState>(consumer.GroupState);
-            return new GroupInfo(group, GroupKind.Consumer, state, consumer.AssignorName, [.. consumer.Members.Select(ToInfo)])
-            {
-                Epoch = consumer.GroupEpoch, AssignmentEpoch = consumer.AssignmentEpoch,
-            };
-        }
-
         // Brokers before Kafka 4.0 describe an unknown group as dead.
-        var error = classic is { ErrorCode: ErrorCode.None, GroupState: "Dead" } ? ErrorCode.GroupIdNotFound : classic.ErrorCode;
-        if (error == ErrorCode.GroupIdNotFound)
-        {
-            var others = await Task.WhenAll(
-                FindShareGroupAsync(calls, target, deadline), FindStreamsGroupAsync(calls, target, deadline)).ConfigureAwait(false);
-            if ((others[0] ?? others[1]) is { } found)
-            {
-                return found;
-            }
-        }
-
-        AdminFailureCollector.ThrowIf(group, error, classic.ErrorMessage);
-        return new GroupInfo(
-            group, GroupKind.Classic, StateNames.Parse<GroupState>(classic.GroupState), classic.ProtocolData,
-            [.. classic.Members.Select(member => new GroupMemberInfo(
-                member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost,
-                Read(classic.ProtocolType, member.MemberAssignment)))]);
+        var classicTask = SendAsync<DescribeGroupsResponse, GroupInfo>(
+            calls, groups, deadline, ids => new DescribeGroupsRequest { Groups = [.. ids] },
+            response => response.Groups.Select(each => ItemResult.Create(
+                each.GroupId, each is { ErrorCode: ErrorCode.None, GroupState: "Dead" } ? ErrorCode.GroupIdNotFound : each.ErrorCode,
+                each.ErrorMessage, ToInfo(each))));
+        var consumers = await SendAsync<ConsumerGroupDescribeResponse, GroupInfo>(
+            calls, groups, deadline, ids => new ConsumerGroupDescribeRequest { GroupIds = [.. ids] },
+            response => response.Groups.Select(each => ItemResult.Create(each.GroupId, each.ErrorCode, each.ErrorMessage, ToInfo(each))))
+            .ConfigureAwait(false);
+        var results = await classicTask.ConfigureAwait(false);
+        Merge(results, consumers.Where(each => each.Value.Failure is null or { IsRetriable: true }));
+        string[] missing = [.. results.Where(each => each.Value.Error == ErrorCode.GroupIdNotFound).Select(each => each.Key)];
+        var others = await Task.WhenAll(DescribeSharesAsync(calls, missing, deadline), DescribeStreamsAsync(calls, missing, deadline))
+            .ConfigureAwait(false);
+        Merge(results, others.SelectMany(found => found).Where(each => !IsOtherType(each.Value.Error)));
+        return results;
     }
 
-    /// <summary>Describes a share group. Returns null if the group has another type or does not exist.</summary>
-    public static async Task<GroupInfo?> FindShareGroupAsync(AdminCalls calls, RequestTarget.Coordinator target, Deadline deadline)
+    /// <summary>Returns whether a group is a share group.</summary>
+    /// <exception cref="BarnabasException">The group cannot be described.</exception>
+    public static async Task<bool> IsShareGroupAsync(AdminCalls calls, string group, Deadline deadline)
     {
-        var reply = await AdminCalls.IfSupportedAsync(calls.SendAsync<ShareGroupDescribeResponse>(
-            target, new ShareGroupDescribeRequest { GroupIds = [target.Key] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode,
-            deadline)).ConfigureAwait(false);
-        if (reply is not { Groups: [var group, ..] } || !IsFound(target.Key, group.ErrorCode, group.ErrorMessage))
-        {
-            return null;
-        }
+        var result = (await DescribeSharesAsync(calls, [group], deadline).ConfigureAwait(false))[group];
+        return !IsOtherType(result.Error) && result.GetValue().Kind == GroupKind.Share;
+    }
 
+    private static void Merge(
+        Dictionary<string, ItemResult<GroupInfo>> results, IEnumerable<KeyValuePair<string, ItemResult<GroupInfo>>> others)
+    {
+        foreach (var (group, result) in others.Where(each => results[each.Key].Failure is not null || each.Value.Failure is null))
+        {
+            results[group] = result;
+        }
+    }
+
+    private static Task<Dictionary<string, ItemResult<T>>> SendAsync<TResponse, T>(
+        AdminCalls calls, IEnumerable<string> groups, Deadline deadline, Func<string[], IMessage> create,
+        Func<TResponse, IEnumerable<(string, ItemResult<T>)>> read)
+        where TResponse : class, IMessage<TResponse> =>
+        new BatchedRequest<string, TResponse, T>(calls, deadline, (ids, _) => create(ids), (response, _) => read(response))
+            .SendAsync(groups, BatchRouting.ToCoordinators(calls));
+
+    private static Task<Dictionary<string, ItemResult<GroupInfo>>> DescribeSharesAsync(
+        AdminCalls calls, string[] groups, Deadline deadline) =>
+        SendAsync<ShareGroupDescribeResponse, GroupInfo>(
+            calls, groups, deadline, ids => new ShareGroupDescribeRequest { GroupIds = [.. ids] },
+            response => response.Groups.Select(each => ItemResult.Create(each.GroupId, each.ErrorCode, each.ErrorMessage, ToInfo(each))));
+
+    private static async Task<Dictionary<string, ItemResult<GroupInfo>>> DescribeStreamsAsync(
+        AdminCalls calls, string[] groups, Deadline deadline)
+    {
+        var results = await SendAsync<StreamsGroupDescribeResponse, StreamsGroupDescribeResponse.DescribedGroup>(
+            calls, groups, deadline, ids => new StreamsGroupDescribeRequest { GroupIds = [.. ids] },
+            response => response.Groups.Select(each => ItemResult.Create(each.GroupId, each.ErrorCode, each.ErrorMessage, each)))
+            .ConfigureAwait(false);
+        string[] inputs = [.. results.Values.Where(each => each.Failure is null).SelectMany(each => ReadTopology(each.Value!))
+            .SelectMany(GetInputTopics).Distinct()];
+        var view = inputs.Length == 0 ? null : await calls.GetMetadataAsync(inputs, deadline).ConfigureAwait(false);
+        return results.ToDictionary(
+            each => each.Key,
+            each => new ItemResult<GroupInfo>(each.Value.Failure is null ? ToInfo(each.Value.Value!, view) : null, each.Value.Failure));
+    }
+
+    private static GroupInfo ToInfo(DescribeGroupsResponse.DescribedGroup group) => new(
+        group.GroupId, GroupKind.Classic, StateNames.Parse<GroupState>(group.GroupState), group.ProtocolData,
+        [.. group.Members.Select(member => new GroupMemberInfo(
+            member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost,
+            Read(group.ProtocolType, member.MemberAssignment)))]);
+
+    private static GroupInfo ToInfo(ConsumerGroupDescribeResponse.DescribedGroup group) => new(
+        group.GroupId, GroupKind.Consumer, StateNames.Parse<GroupState>(group.GroupState), group.AssignorName,
+        [.. group.Members.Select(ToInfo)])
+    {
+        Epoch = group.GroupEpoch, AssignmentEpoch = group.AssignmentEpoch,
+    };
+
+    private static GroupInfo ToInfo(ShareGroupDescribeResponse.DescribedGroup group)
+    {
         var members = group.Members.Select(member => new GroupMemberInfo(
             member.MemberId, null, member.ClientId, member.ClientHost,
             [.. member.Assignment.TopicPartitions.SelectMany(
@@ -68,27 +101,21 @@ internal static class GroupDescriptions
         {
             Epoch = member.MemberEpoch,
         });
-        return new GroupInfo(target.Key, GroupKind.Share, StateNames.Parse<GroupState>(group.GroupState), group.AssignorName, [.. members])
+        return new GroupInfo(
+            group.GroupId, GroupKind.Share, StateNames.Parse<GroupState>(group.GroupState), group.AssignorName, [.. members])
         {
             Epoch = group.GroupEpoch, AssignmentEpoch = group.AssignmentEpoch,
         };
     }
 
-    private static async Task<GroupInfo?> FindStreamsGroupAsync(AdminCalls calls, RequestTarget.Coordinator target, Deadline deadline)
-    {
-        var reply = await AdminCalls.IfSupportedAsync(calls.SendAsync<StreamsGroupDescribeResponse>(
-            target, new StreamsGroupDescribeRequest { GroupIds = [target.Key] },
-            response => AdminCalls.GetSingle(response.Groups).ErrorCode, deadline)).ConfigureAwait(false);
-        if (reply is not { Groups: [var group, ..] } || !IsFound(target.Key, group.ErrorCode, group.ErrorMessage))
-        {
-            return null;
-        }
-
-        StreamsSubtopology[] parts = [.. (group.Topology?.Subtopologies ?? []).Select(part => new StreamsSubtopology(
+    private static StreamsSubtopology[] ReadTopology(StreamsGroupDescribeResponse.DescribedGroup group) =>
+        [.. (group.Topology?.Subtopologies ?? []).Select(part => new StreamsSubtopology(
             part.SubtopologyId, part.SourceTopics, [.. part.RepartitionSourceTopics.Select(topic => topic.Name)],
             part.RepartitionSinkTopics, [.. part.StateChangelogTopics.Select(topic => topic.Name)]))];
-        string[] inputs = [.. parts.SelectMany(GetInputTopics).Distinct()];
-        var view = await calls.GetMetadataAsync(inputs, deadline).ConfigureAwait(false);
+
+    private static GroupInfo ToInfo(StreamsGroupDescribeResponse.DescribedGroup group, ClusterView? view)
+    {
+        var parts = ReadTopology(group);
         var members = group.Members.Select(member => new GroupMemberInfo(
             member.MemberId, member.InstanceId, member.ClientId, member.ClientHost, GetInputs(member.Assignment))
         {
@@ -98,7 +125,7 @@ internal static class GroupDescriptions
                 Read(member.Assignment.ActiveTasks), Read(member.Assignment.StandbyTasks), Read(member.Assignment.WarmupTasks)),
         });
         var state = StateNames.Parse<GroupState>(group.GroupState);
-        return new GroupInfo(target.Key, GroupKind.Streams, state, group.AssignorName ?? "", [.. members])
+        return new GroupInfo(group.GroupId, GroupKind.Streams, state, group.AssignorName ?? "", [.. members])
         {
             Epoch = group.GroupEpoch, AssignmentEpoch = group.AssignmentEpoch,
             Topology = group.Topology is { } topology ? new StreamsTopology(topology.Epoch, parts) : null,
@@ -109,23 +136,13 @@ internal static class GroupDescriptions
         [
             .. from task in Read(assignment.ActiveTasks)
                from topic in parts.Where(part => part.Id == task.Subtopology).SelectMany(GetInputTopics)
-               where task.Partition < view.Topics[topic].Partitions.Length
+               where task.Partition < view!.Topics[topic].Partitions.Length
                select new TopicPartition(topic, task.Partition),
         ];
     }
 
-    /// <summary>Returns false for a group of another type, and for a cluster in which this type is disabled.</summary>
-    /// <exception cref="AdminException">The group cannot be described for another reason.</exception>
-    private static bool IsFound(string group, ErrorCode error, string? message)
-    {
-        if (error is ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion)
-        {
-            return false;
-        }
-
-        AdminFailureCollector.ThrowIf(group, error, message);
-        return true;
-    }
+    /// <summary>Returns true for the error of a group of another type, and of a cluster in which the type is disabled.</summary>
+    private static bool IsOtherType(ErrorCode error) => error is ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion;
 
     private static IEnumerable<string> GetInputTopics(StreamsSubtopology part) => part.SourceTopics.Concat(part.RepartitionSourceTopics);
 

@@ -35,33 +35,21 @@ public sealed class ShareGroupAdmin
     public Task DeleteOffsetsAsync(string group, IReadOnlyCollection<string> topics, CancellationToken cancellationToken = default) =>
         DeleteOffsetsAsync(group, topics, _calls.Begin(cancellationToken));
 
-    internal async Task<IReadOnlyDictionary<TopicPartition, ShareGroupOffset>> GetOffsetsAsync(string group, Deadline deadline)
-    {
-        // A partition's error is transient while its share coordinator moves or loads.
-        var reply = await _calls.SendAsync<DescribeShareGroupOffsetsResponse>(
-            GetTarget(group), new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = group, Topics = null }] },
-            response => AdminCalls.FindTransientError(response.Groups.SelectMany(found =>
-                found.Topics.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode).Prepend(found.ErrorCode))),
-            deadline).ConfigureAwait(false);
-        var described = AdminCalls.GetSingle(reply.Groups);
-        AdminFailureCollector.ThrowIf(group, described.ErrorCode, described.ErrorMessage);
-        var failures = new AdminFailureCollector();
-        var offsets = new Dictionary<TopicPartition, ShareGroupOffset>();
-        foreach (var topic in described.Topics)
-        {
-            foreach (var each in topic.Partitions)
-            {
-                var partition = new TopicPartition(topic.TopicName, each.PartitionIndex);
-                if (failures.Check($"{partition}", each.ErrorCode, each.ErrorMessage))
-                {
-                    offsets[partition] = new(each.StartOffset < 0 ? null : each.StartOffset, each.Lag < 0 ? null : each.Lag);
-                }
-            }
-        }
+    internal async Task<IReadOnlyDictionary<TopicPartition, ShareGroupOffset>> GetOffsetsAsync(string group, Deadline deadline) =>
+        (await TryGetOffsetsAsync([group], deadline).ConfigureAwait(false))[group].GetValue();
 
-        failures.ThrowIfAny();
-        return offsets;
-    }
+    /// <summary>Returns the offsets of many groups, with one request per coordinator.</summary>
+    internal Task<Dictionary<string, ItemResult<Dictionary<TopicPartition, ShareGroupOffset>>>> TryGetOffsetsAsync(
+        IEnumerable<string> groups, Deadline deadline) =>
+        new BatchedRequest<string, DescribeShareGroupOffsetsResponse, Dictionary<TopicPartition, ShareGroupOffset>>(
+            _calls, deadline,
+            (ids, _) => new DescribeShareGroupOffsetsRequest
+            {
+                Groups = [.. ids.Select(
+                    id => new DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup { GroupId = id, Topics = null })],
+            },
+            (response, _) => response.Groups.Select(group => (group.GroupId, ReadOffsets(group))))
+            .SendAsync(groups, BatchRouting.ToCoordinators(_calls));
 
     internal async Task SetOffsetsAsync(string group, IReadOnlyDictionary<TopicPartition, long> offsets, Deadline deadline)
     {
@@ -108,6 +96,28 @@ public sealed class ShareGroupAdmin
         var failures = new AdminFailureCollector();
         reply.Responses.ForEach(topic => failures.Check(topic.TopicName, topic.ErrorCode, topic.ErrorMessage));
         failures.ThrowIfAny();
+    }
+
+    // A partition's error is transient while its share coordinator moves or loads, and the group is then requested again.
+    private static ItemResult<Dictionary<TopicPartition, ShareGroupOffset>> ReadOffsets(
+        DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup group)
+    {
+        var failures = new AdminFailureCollector();
+        failures.Check(group.GroupId, group.ErrorCode, group.ErrorMessage);
+        var offsets = new Dictionary<TopicPartition, ShareGroupOffset>();
+        foreach (var topic in group.Topics)
+        {
+            foreach (var each in topic.Partitions)
+            {
+                var partition = new TopicPartition(topic.TopicName, each.PartitionIndex);
+                if (failures.Check($"{partition}", each.ErrorCode, each.ErrorMessage))
+                {
+                    offsets[partition] = new(each.StartOffset < 0 ? null : each.StartOffset, each.Lag < 0 ? null : each.Lag);
+                }
+            }
+        }
+
+        return new(offsets, failures.ToException());
     }
 
     private static RequestTarget.Coordinator GetTarget(string group) => new(CoordinatorKind.Group, group);

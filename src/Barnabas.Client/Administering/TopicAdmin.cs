@@ -99,9 +99,7 @@ public sealed class TopicAdmin
     {
         var deadline = _calls.Begin(cancel);
         await _calls.FindLeadersAsync([.. before.Keys], deadline).ConfigureAwait(false);
-        var starts = await AdminCalls.ForEachAsync(before.Keys, partition => DeleteRecordsAsync(partition, before[partition], deadline))
-            .ConfigureAwait(false);
-        return before.Keys.Zip(starts).ToDictionary(pair => pair.First, pair => pair.Second);
+        return (await TryDeleteRecordsAsync(before, deadline).ConfigureAwait(false)).GetValues();
     }
 
     /// <summary>Returns the log start offset of each partition.</summary>
@@ -125,6 +123,32 @@ public sealed class TopicAdmin
         IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancellationToken = default) =>
         (await ListOffsetsAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancellationToken).ConfigureAwait(false))
             .Where(found => found.Value >= 0).ToDictionary();
+
+    /// <summary>Deletes records of existing partitions with one request per leader, and returns the result for each partition.</summary>
+    internal Task<Dictionary<TopicPartition, ItemResult<long>>> TryDeleteRecordsAsync(
+        IReadOnlyDictionary<TopicPartition, long> before, Deadline deadline) =>
+        new BatchedRequest<TopicPartition, DeleteRecordsResponse, long>(
+            _calls, deadline,
+            (partitions, _) => new DeleteRecordsRequest
+            {
+                TimeoutMs = _calls.BrokerTimeoutMs,
+                Topics = [.. partitions.GroupBy(each => each.Topic).Select(topic => new DeleteRecordsRequest.DeleteRecordsTopic
+                {
+                    Name = topic.Key,
+                    Partitions = [.. topic.Select(each =>
+                        new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = each.Partition, Offset = before[each] })],
+                })],
+            },
+            (response, _) => response.Topics.SelectMany(topic => topic.Partitions, (topic, each) =>
+                ItemResult.Create(new TopicPartition(topic.Name, each.PartitionIndex), each.ErrorCode, null, each.LowWatermark)))
+            .SendAsync(before.Keys, BatchRouting.ToLeaders(_calls));
+
+    /// <summary>Describes several topics with one request.</summary>
+    internal async Task<Dictionary<string, ItemResult<TopicInfo>>> TryDescribeAsync(string[] topics, CancellationToken cancellationToken)
+    {
+        var reply = await SendMetadataAsync(topics, cancellationToken).ConfigureAwait(false);
+        return (reply.Topics ?? []).Select(topic => ItemResult.Create(topic.Name!, topic.ErrorCode, null, ToInfo(topic))).ToDictionary();
+    }
 
     /// <summary>Lets the controller validate a topic without creating it. An existing topic passes.</summary>
     /// <exception cref="AdminException">The topic cannot be created.</exception>
@@ -152,37 +176,25 @@ public sealed class TopicAdmin
             partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch,
             [.. partition.ReplicaNodes ?? []], [.. partition.IsrNodes ?? []], [.. partition.OfflineReplicas ?? []]))]);
 
-    private async Task<IReadOnlyList<TopicInfo>> DescribeTopicsAsync(string[]? topics, CancellationToken cancellationToken)
+    private Task<MetadataResponse> SendMetadataAsync(string[]? topics, CancellationToken cancellationToken)
     {
         var request = new MetadataRequest
         {
             Topics = topics is null ? null : [.. topics.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
             AllowAutoTopicCreation = false,
         };
-        var reply = await _calls.SendAsync<MetadataResponse>(
-            RequestTarget.Any, request, response => response.ErrorCode, _calls.Begin(cancellationToken)).ConfigureAwait(false);
+        return _calls.SendAsync<MetadataResponse>(
+            RequestTarget.Any, request, response => response.ErrorCode, _calls.Begin(cancellationToken));
+    }
+
+    private async Task<IReadOnlyList<TopicInfo>> DescribeTopicsAsync(string[]? topics, CancellationToken cancellationToken)
+    {
+        var reply = await SendMetadataAsync(topics, cancellationToken).ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         TopicInfo[] found = [.. (reply.Topics ?? []).Where(topic => failures.Check(topic.Name!, topic.ErrorCode)).Select(ToInfo)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)];
         failures.ThrowIfAny();
         return found;
-    }
-
-    private async Task<long> DeleteRecordsAsync(TopicPartition partition, long before, Deadline deadline)
-    {
-        var request = new DeleteRecordsRequest
-        {
-            TimeoutMs = _calls.BrokerTimeoutMs,
-            Topics = [new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition, Offset = before }] }],
-        };
-        var reply = await _calls.SendAsync<DeleteRecordsResponse>(
-            new RequestTarget.Leader(partition.Topic, partition.Partition), request, $"{partition}",
-            response => (Partition(response).ErrorCode, null), deadline)
-            .ConfigureAwait(false);
-        return Partition(reply).LowWatermark;
-
-        static DeleteRecordsResponse.DeleteRecordsPartitionResult Partition(DeleteRecordsResponse response) =>
-            AdminCalls.GetSingle(AdminCalls.GetSingle(response.Topics).Partitions);
     }
 
     private async Task<IReadOnlyDictionary<TopicPartition, long>> ListOffsetsAsync(

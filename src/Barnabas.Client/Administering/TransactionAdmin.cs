@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
@@ -33,20 +34,8 @@ public sealed class TransactionAdmin
 
     /// <summary>Describes the latest transaction of a transactional ID. Requires Kafka 3.0 or later.</summary>
     /// <exception cref="BarnabasException">The transactional ID does not exist.</exception>
-    public async Task<TransactionInfo> DescribeAsync(string transactionalId, CancellationToken cancel = default)
-    {
-        var reply = await _calls.SendAsync<DescribeTransactionsResponse>(
-            GetCoordinatorTarget(transactionalId), new DescribeTransactionsRequest { TransactionalIds = [transactionalId] },
-            transactionalId, response => (AdminCalls.GetSingle(response.TransactionStates).ErrorCode, null),
-            _calls.Begin(cancel)).ConfigureAwait(false);
-        var found = AdminCalls.GetSingle(reply.TransactionStates);
-        return new TransactionInfo(
-            transactionalId, StateNames.Parse<TransactionState>(found.TransactionState), found.ProducerId, found.ProducerEpoch,
-            TimeSpan.FromMilliseconds(found.TransactionTimeoutMs),
-            ResponseTimestamps.FromMs(found.TransactionStartTimeMs),
-            [.. found.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
-                .Order()]);
-    }
+    public async Task<TransactionInfo> DescribeAsync(string transactionalId, CancellationToken cancel = default) =>
+        (await TryDescribeAsync([transactionalId], cancel).ConfigureAwait(false))[transactionalId].GetValue();
 
     /// <summary>Fences the producers of a transactional ID, and aborts their open transaction.</summary>
     /// <exception cref="AdminException">The coordinator rejects the request.</exception>
@@ -62,29 +51,14 @@ public sealed class TransactionAdmin
     /// <summary>Lists the producers whose state a partition holds.</summary>
     /// <exception cref="BarnabasException">The partition does not exist.</exception>
     public async Task<IReadOnlyList<ProducerInfo>> DescribeProducersAsync(
-        TopicPartition partition, CancellationToken cancellationToken = default)
-    {
-        var deadline = _calls.Begin(cancellationToken);
-        await _calls.FindLeadersAsync([partition], deadline).ConfigureAwait(false);
-        var reply = await _calls.SendAsync<DescribeProducersResponse>(
-            new RequestTarget.Leader(partition.Topic, partition.Partition),
-            new DescribeProducersRequest { Topics = [new() { Name = partition.Topic, PartitionIndexes = [partition.Partition] }] },
-            $"{partition}", response => (GetPartitionResult(response).ErrorCode, GetPartitionResult(response).ErrorMessage),
-            deadline).ConfigureAwait(false);
-        return [.. GetPartitionResult(reply).ActiveProducers.Select(producer => new ProducerInfo(
-            partition, producer.ProducerId, producer.ProducerEpoch, producer.LastSequence,
-            ResponseTimestamps.FromMs(producer.LastTimestamp), producer.CoordinatorEpoch,
-            producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset))];
-
-        static DescribeProducersResponse.PartitionResponse GetPartitionResult(DescribeProducersResponse response) =>
-            AdminCalls.GetSingle(AdminCalls.GetSingle(response.Topics).Partitions);
-    }
+        TopicPartition partition, CancellationToken cancellationToken = default) =>
+        (await DescribeProducersAsync([partition], cancellationToken).ConfigureAwait(false))[partition];
 
     /// <summary>
     /// Aborts a hanging transaction in one partition, bypassing the coordinator. Use <see cref="FenceAsync"/> for a transaction that the
     /// coordinator knows.
     /// </summary>
-    /// <param name="producer">The producer, as returned by <see cref="DescribeProducersAsync"/>.</param>
+    /// <param name="producer">The producer, as returned by <see cref="DescribeProducersAsync(TopicPartition, CancellationToken)"/>.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The leader rejects the abort marker.</exception>
     public async Task AbortAsync(ProducerInfo producer, CancellationToken cancel = default)
@@ -110,10 +84,56 @@ public sealed class TransactionAdmin
                 deadline).ConfigureAwait(false);
     }
 
+    /// <summary>Describes transactions with one request per coordinator, and omits the IDs that have expired.</summary>
+    /// <exception cref="BarnabasException">A transaction cannot be described.</exception>
+    internal async Task<List<TransactionInfo>> DescribeExistingAsync(IEnumerable<string> ids, CancellationToken cancellationToken) =>
+        [.. (await TryDescribeAsync(ids, cancellationToken).ConfigureAwait(false)).Values
+            .Where(each => each.Error != ErrorCode.TransactionalIdNotFound).Select(each => each.GetValue())];
+
+    /// <summary>Lists the producers of partitions, with one request per leader.</summary>
+    /// <exception cref="AdminException">Some partitions cannot be described.</exception>
+    internal async Task<Dictionary<TopicPartition, List<ProducerInfo>>> DescribeProducersAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken)
+    {
+        var deadline = _calls.Begin(cancellationToken);
+        await _calls.FindLeadersAsync(partitions, deadline).ConfigureAwait(false);
+        var request = new BatchedRequest<TopicPartition, DescribeProducersResponse, List<ProducerInfo>>(
+            _calls, deadline,
+            (batch, _) => new DescribeProducersRequest
+            {
+                Topics = [.. batch.GroupBy(each => each.Topic, each => each.Partition)
+                    .Select(topic => new DescribeProducersRequest.TopicRequest { Name = topic.Key, PartitionIndexes = [.. topic] })],
+            },
+            (response, _) =>
+                from topic in response.Topics
+                from each in topic.Partitions
+                let partition = new TopicPartition(topic.Name, each.PartitionIndex)
+                select ItemResult.Create(
+                    partition, each.ErrorCode, each.ErrorMessage,
+                    each.ActiveProducers.ConvertAll(producer => ToInfo(partition, producer))));
+        return (await request.SendAsync(partitions, BatchRouting.ToLeaders(_calls)).ConfigureAwait(false)).GetValues();
+    }
+
+    private Task<Dictionary<string, ItemResult<TransactionInfo>>> TryDescribeAsync(IEnumerable<string> ids, CancellationToken cancel) =>
+        new BatchedRequest<string, DescribeTransactionsResponse, TransactionInfo>(
+            _calls, _calls.Begin(cancel), (batch, _) => new DescribeTransactionsRequest { TransactionalIds = [.. batch] },
+            (response, _) => response.TransactionStates.Select(
+                each => ItemResult.Create(each.TransactionalId, each.ErrorCode, null, ToInfo(each))))
+            .SendAsync(ids, BatchRouting.ToCoordinators(_calls, CoordinatorKind.Transaction));
+
+    private static TransactionInfo ToInfo(DescribeTransactionsResponse.TransactionStateData found) => new(
+        found.TransactionalId, StateNames.Parse<TransactionState>(found.TransactionState), found.ProducerId, found.ProducerEpoch,
+        TimeSpan.FromMilliseconds(found.TransactionTimeoutMs), ResponseTimestamps.FromMs(found.TransactionStartTimeMs),
+        [.. found.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))).Order()]);
+
+    private static ProducerInfo ToInfo(TopicPartition partition, DescribeProducersResponse.ProducerState producer) => new(
+        partition, producer.ProducerId, producer.ProducerEpoch, producer.LastSequence, ResponseTimestamps.FromMs(producer.LastTimestamp),
+        producer.CoordinatorEpoch, producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset);
+
     private static RequestTarget.Coordinator GetCoordinatorTarget(string transactionalId) =>
         new(CoordinatorKind.Transaction, transactionalId);
 
-    /// <summary>The former name of <see cref="DescribeProducersAsync"/>.</summary>
+    /// <summary>The former name of <see cref="DescribeProducersAsync(TopicPartition, CancellationToken)"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IReadOnlyList<ProducerInfo>> FindProducersAsync(TopicPartition partition, CancellationToken cancel = default) =>
         DescribeProducersAsync(partition, cancel);

@@ -10,7 +10,7 @@ namespace Barnabas.Client.Browsing;
 internal sealed class PartitionScan
 {
     // A response stays within the largest pooled frame.
-    private const int MinFetchBytes = 32 << 10, MaxFetchBytes = (1 << 20) - 4096;
+    public const int MinFetchBytes = 32 << 10, MaxFetchBytes = (1 << 20) - 4096;
     private const long TargetWindowBytes = 4 << 20, MaxWindowBytes = 16 << 20;
 
     private readonly ScanOptions _options;
@@ -35,6 +35,9 @@ internal sealed class PartitionScan
     }
 
     public int Partition => _unread.Partition;
+
+    /// <summary>Whether a fetch of many partitions has failed for this one, so that it needs its own fetches.</summary>
+    public bool NeedsOwnFetch { get; set; }
 
     /// <summary>Whether <see cref="Take"/> has a match.</summary>
     public bool HasMatch => _window is null && _matches.Count > 0;

@@ -11,7 +11,7 @@ namespace Barnabas.Client.Browsing;
 /// </summary>
 internal sealed class RecordScan : IDisposable
 {
-    private const int MaxConcurrentFetches = 8, MaxBufferedRecords = 4000;
+    private const int MaxConcurrentFetches = 8, MaxBufferedRecords = 4000, MaxExportedRecords = 100_000;
     private const long MaxBufferedBytes = 16 << 20;
 
     private readonly TopicReader _reader;
@@ -30,7 +30,10 @@ internal sealed class RecordScan : IDisposable
             Report.Problems.TryAdd(partition, $"the batch at offset {offset} was skipped, because {reason}"));
         _ranges = [.. ranges.Where(range => range.Length > 0)];
         var count = Math.Max(_ranges.Count, 1);
-        var maxBuffered = (Math.Clamp(MaxBufferedRecords / count, 1, Math.Max(options.MaxMatches, 1)), MaxBufferedBytes / count);
+
+        // A scan without a limit needs every record that it reads, and would otherwise fetch the same batches many times.
+        var maxRecords = options.MaxMatches == int.MaxValue ? MaxExportedRecords : MaxBufferedRecords;
+        var maxBuffered = (Math.Clamp(maxRecords / count, 1, Math.Max(options.MaxMatches, 1)), MaxBufferedBytes / count);
         _partitions = [.. _ranges.Select(range => new PartitionScan(reader.Topic.Name, range, options, Report, maxBuffered))];
         _likelyPartitions = options.Filter?.RequiredKey is not { } key ? []
             : [.. new[] { KeyHash.Murmur2, KeyHash.Crc32 }.Select(
@@ -57,14 +60,9 @@ internal sealed class RecordScan : IDisposable
     public async Task<List<FoundRecord>> ReadAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var waiting = new List<PartitionScan>();
-        while (waiting.Count < MaxConcurrentFetches && _queue.TryPeek(out var next, out _) && !next.HasMatch
-            && (waiting.Count == 0 || IsUnlikely(next) == IsUnlikely(waiting[0])))
-        {
-            waiting.Add(_queue.Dequeue());
-        }
-
-        await FetchAsync(waiting, cancellationToken).ConfigureAwait(false);
+        var waiting = TakeWaiting();
+        await (waiting.Count > MaxConcurrentFetches ? FetchTogetherAsync(waiting) : FetchAsync(waiting, cancellationToken))
+            .ConfigureAwait(false);
         var matches = new List<FoundRecord>();
         for (; Report.Matches < _options.MaxMatches && _queue.TryPeek(out var next, out _) && next.HasMatch; Report.Matches++)
         {
@@ -98,6 +96,50 @@ internal sealed class RecordScan : IDisposable
         {
             var time = _options.IsNewestFirst ? ~partition.NextTimestampMs : partition.NextTimestampMs;
             _queue.Enqueue(partition, (IsUnlikely(partition), time, partition.Partition));
+        }
+    }
+
+    // Partitions with little data are fetched together, so that the number of requests depends on the bytes and not on the partitions.
+    private List<PartitionScan> TakeWaiting()
+    {
+        var (waiting, expectedBytes, areSeparate) = (new List<PartitionScan>(), 0L, false);
+        while (_queue.TryPeek(out var next, out _) && !next.HasMatch && (waiting.Count == 0 || IsUnlikely(next) == IsUnlikely(waiting[0])))
+        {
+            expectedBytes += next.PlanFetch().MaxBytes - PartitionScan.MinFetchBytes;
+            areSeparate |= next.NeedsOwnFetch || expectedBytes > PartitionScan.MaxFetchBytes;
+            if (areSeparate && waiting.Count >= MaxConcurrentFetches)
+            {
+                break;
+            }
+
+            waiting.Add(_queue.Dequeue());
+        }
+
+        return waiting;
+    }
+
+    private async Task FetchTogetherAsync(List<PartitionScan> partitions)
+    {
+        var open = partitions.ToDictionary(each => each.Partition);
+        var positions = partitions.Select(each => (each.Partition, Plan: each.PlanFetch()))
+            .Select(each => (each.Partition, each.Plan.Offset, each.Plan.MaxBytes));
+        await _reader.FetchManyAsync(positions, PartitionScan.MaxFetchBytes, (number, fetched) =>
+        {
+            // Batches that end before the offset are an error, which the partition's own fetch reports.
+            if (open.TryGetValue(number, out var partition) && fetched.Result.EndOffset > partition.PlanFetch().Offset)
+            {
+                partition.Apply(fetched, _decoder);
+                open.Remove(number);
+            }
+            else if (fetched.Result.Length == 0)
+            {
+                open.Remove(number);
+            }
+        }).ConfigureAwait(false);
+        foreach (var partition in partitions)
+        {
+            partition.NeedsOwnFetch = open.ContainsKey(partition.Partition);
+            Enqueue(partition);
         }
     }
 

@@ -48,6 +48,9 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     /// <summary>Whether a reader of uncommitted records learns which of them are aborted or unresolved.</summary>
     public bool MarksTransactions { get; init; }
 
+    // Only a read_committed response lists the aborted transactions. It ends at the last stable offset.
+    private BatchIsolation InitialIsolation => MarksTransactions && !readsCommitted ? BatchIsolation.Stable : BatchIsolation.AsFetched;
+
     /// <summary>Returns the readable offsets of those partitions whose leaders respond in time.</summary>
     /// <exception cref="BarnabasException">The topic was deleted, or the principal may not describe it.</exception>
     public async Task<List<OffsetRange>> GetRangesAsync(IReadOnlyCollection<int> partitions, CancellationToken cancellationToken)
@@ -80,8 +83,7 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     /// <exception cref="BarnabasException">The leader rejects the fetch, or does not return records in time.</exception>
     public async Task<FetchedBatches> FetchAsync(int partition, long offset, int maxBytes, CancellationToken cancellationToken)
     {
-        // Only a read_committed response lists the aborted transactions. It ends at the last stable offset.
-        var isolation = MarksTransactions && !readsCommitted ? BatchIsolation.Stable : BatchIsolation.AsFetched;
+        var isolation = InitialIsolation;
         for (var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken); ;)
         {
             var request = CreateRequest([(partition, offset, maxBytes)], maxBytes, isolation);
@@ -112,6 +114,36 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
 
             _client.Run(_client.Metadata.Refresh);
             await Task.Delay(RetryMs, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Fetches many partitions with one request per leader, without retries. A partition that is not received needs
+    /// <see cref="FetchAsync"/>. One that is received without batches did not fit into the response.
+    /// </summary>
+    /// <param name="positions">The partitions, with the offset and the size of their fetches.</param>
+    /// <param name="maxBytes">The size of each response.</param>
+    /// <param name="receive">Receives the batches of a partition, which are valid only during the call.</param>
+    public async Task FetchManyAsync(
+        IEnumerable<(int Partition, long Offset, int MaxBytes)> positions, int maxBytes, Action<int, FetchedBatches> receive)
+    {
+        var batches = positions.GroupBy(each => topic.Partitions[each.Partition].Leader).ToList();
+        var calls = await Task.WhenAll(
+            batches.Select(led => SendAsync(led.First().Partition, CreateRequest(led, maxBytes, InitialIsolation))))
+            .ConfigureAwait(false);
+        try
+        {
+            foreach (var call in calls.Where(call => call?.Partitions.Exists(each => each.Length > 0) == true))
+            {
+                foreach (var result in call!.Partitions.Where(each => each.Error == ErrorCode.None))
+                {
+                    receive(result.Partition, new FetchedBatches(call.Frame, result) { Isolation = InitialIsolation });
+                }
+            }
+        }
+        finally
+        {
+            Array.ForEach(calls, call => call?.Frame?.Release());
         }
     }
 

@@ -109,8 +109,9 @@ internal static class ClusterPages
     public static async Task<Page> CreateTransactionsAsync(Visit visit)
     {
         var transactions = visit.Visitor.Operator.Transactions;
-        var open = await visit.ReadAsync(new("the transactions", "Describe on the transactional IDs"), async token => await Task.WhenAll(
-            (await transactions.ListAsync(token)).Where(each => each.IsOpen).Select(each => transactions.DescribeAsync(each.Id, token))));
+        var open = await visit.ReadAsync(new("the transactions", "Describe on the transactional IDs"), async token =>
+            await transactions.DescribeExistingAsync(
+                (await transactions.ListAsync(token)).Where(each => each.IsOpen).Select(each => each.Id), token));
         return Create("transactions",
         [
             open is null ? null : new Listing<TransactionInfo>(

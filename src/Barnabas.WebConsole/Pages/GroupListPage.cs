@@ -33,12 +33,14 @@ internal static class GroupListPage
                 [.. sample.Topics.Select(each => each.Topic)], sample.Records, sample.Seconds, sample.HasExpired, sample.Uncommitted);
         }
 
-        var shares = listing.Items.Where(group => group.Kind == GroupKind.Share)
-            .ToDictionary(group => group.Id, group => ShareGroupPage.ReadOffsetsAsync(visit, group.Id));
-        var backlogs = visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id).Except(lags.Keys).Except(shares.Keys)]);
-        foreach (var (id, reading) in shares)
+        var shares = listing.Items.Where(group => group.Kind == GroupKind.Share).Select(group => group.Id).ToList();
+        var backlogs = visit.ReadBacklogsAsync([.. listing.Items.Select(group => group.Id).Except(lags.Keys).Except(shares)]);
+        var progress = shares.Count == 0 ? null : await visit.ReadAsync(
+            new($"the offsets of the groups {Figures.List(shares)}", "Describe on the groups"),
+            token => visit.Admin.ShareGroups.TryGetOffsetsAsync(shares, visit.Admin.Calls.Begin(token)));
+        foreach (var id in shares)
         {
-            var offsets = await reading;
+            var offsets = progress?.GetValueOrDefault(id) is { Failure: null } found ? found.Value : null;
             var topics = Figures.List(
                 offsets?.Keys.Select(each => each.Topic).Distinct().Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>());
             lags[id] = new(topics is "" ? Cell.None : topics, ShareGroupPage.FormatLag(offsets), Cell.None);

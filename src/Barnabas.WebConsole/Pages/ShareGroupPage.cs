@@ -11,10 +11,6 @@ namespace Barnabas.WebConsole.Pages;
 /// </summary>
 internal static class ShareGroupPage
 {
-    /// <summary>Returns the progress of a share group by partition, or null if it is unknown.</summary>
-    public static Task<IReadOnlyDictionary<TopicPartition, ShareGroupOffset>?> ReadOffsetsAsync(Visit visit, string id) => visit.ReadAsync(
-        new($"the offsets of group {id}", $"Describe on group:{id}"), token => visit.Admin.ShareGroups.GetOffsetsAsync(id, token));
-
     /// <summary>Formats the total lag of the partitions in which the group has acknowledged a record.</summary>
     public static Cell FormatLag(IReadOnlyDictionary<TopicPartition, ShareGroupOffset>? offsets)
     {
@@ -29,7 +25,9 @@ internal static class ShareGroupPage
 
     public static async Task<Block?[]> CreateBlocksAsync(Visit visit, GroupInfo group)
     {
-        var offsets = await ReadOffsetsAsync(visit, group.Id);
+        var offsets = await visit.ReadAsync(
+            new($"the offsets of group {group.Id}", $"Describe on group:{group.Id}"),
+            token => visit.Admin.ShareGroups.GetOffsetsAsync(group.Id, token));
         var owners = group.Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
             .ToLookup(each => each.partition, each => each.member.ClientId);
         var partitions = new Listing<TopicPartition>(

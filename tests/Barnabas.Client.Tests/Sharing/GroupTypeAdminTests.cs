@@ -126,7 +126,7 @@ public sealed class GroupTypeAdminTests(QueueBrokers brokers)
         WaitForFinding(null);
 
         void WaitForFinding(string? text) => Polling.Until(
-            () => ShareGroupDiagnosis.CheckAsync(queue.Admin, queue.Name, queue.Limit).Result.SingleOrDefault() is var finding
+            () => ShareGroupDiagnosis.CheckAsync(queue.Admin, [queue.Name], queue.Limit).Result.SingleOrDefault() is var finding
                 && (text is null ? finding is null : $"{finding}".Contains(text, StringComparison.Ordinal)),
             $"{text}");
     }

@@ -210,11 +210,16 @@ internal static class GroupCommands
             async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("group", "state", "partitions with offsets");
-            foreach (var name in parsed.GetValue(names)!)
+            var groups = await admin.Groups.TryDescribeAsync(parsed.GetValue(names)!, cancellationToken).ConfigureAwait(false);
+            var ids = groups.ToLookup(each => each.Value.Value?.Kind == GroupKind.Share, each => each.Key);
+            var committed = await admin.Groups.CreateReader(cancellationToken).ReadCommittedAsync(ids[false]).ConfigureAwait(false);
+            var shared = await admin.ShareGroups.TryGetOffsetsAsync(ids[true], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+            foreach (var (name, group) in groups)
             {
-                var state = await ResourceNames.QueryGroupAsync(
-                    admin, name, (group, token) => GetStateAsync(admin, group, token), cancellationToken).ConfigureAwait(false);
-                table.Add(name, $"{state}", (await admin.Groups.GetOffsetsAsync(name, cancellationToken).ConfigureAwait(false)).Count);
+                var state = group.Failure is null ? group.Value!.State : await ResourceNames.QueryGroupAsync(
+                    admin, name, (id, token) => GetStateAsync(admin, id, token), cancellationToken).ConfigureAwait(false);
+                table.Add(name, $"{state}", shared.TryGetValue(name, out var offsets)
+                    ? GroupOffsetReader.ToGroupOffsets(offsets.GetValue()).Count : committed[name].GetValue().Count);
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancellationToken).ConfigureAwait(false))

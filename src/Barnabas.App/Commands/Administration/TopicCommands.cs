@@ -140,20 +140,20 @@ internal static class TopicCommands
     private static async Task PrintSettingsAsync(Admin admin, List<TopicInfo> topics, CancellationToken cancellationToken)
     {
         var (table, isEmpty) = (new Table("topic", "setting", "value"), true);
+        var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
+            .ConfigureAwait(false);
         foreach (var topic in topics)
         {
-            try
-            {
-                var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken).ConfigureAwait(false);
-                foreach (var setting in settings.Where(setting => setting.Source == ConfigSource.Topic))
-                {
-                    table.Add(topic.Name, setting.Name, setting.Value);
-                    isEmpty = false;
-                }
-            }
-            catch (BarnabasException exception) when (exception.Error == ErrorCode.TopicAuthorizationFailed)
+            if (configs[topic.Name].Error == ErrorCode.TopicAuthorizationFailed)
             {
                 ErrorOutput.Report($"the configuration is not shown, because that needs DescribeConfigs on topic:{topic.Name}");
+                continue;
+            }
+
+            foreach (var setting in configs[topic.Name].GetValue().Where(setting => setting.Source == ConfigSource.Topic))
+            {
+                table.Add(topic.Name, setting.Name, setting.Value);
+                isEmpty = false;
             }
         }
 

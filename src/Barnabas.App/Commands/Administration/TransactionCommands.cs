@@ -18,8 +18,8 @@ internal static class TransactionCommands
     public static async Task<Table> ListAsync(Admin admin, CancellationToken cancellationToken)
     {
         var found = await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false);
-        var open = await Task.WhenAll(found.Where(transaction => transaction.IsOpen)
-            .Select(transaction => admin.Transactions.DescribeAsync(transaction.Id, cancellationToken))).ConfigureAwait(false);
+        var open = await admin.Transactions.DescribeExistingAsync(
+            found.Where(transaction => transaction.IsOpen).Select(transaction => transaction.Id), cancellationToken).ConfigureAwait(false);
         var table = new Table("transaction", "state", "producer", "open since", "partitions");
         foreach (var transaction in found)
         {
@@ -125,10 +125,9 @@ internal static class TransactionCommands
 
     private static async Task<Table> DescribePartitionsAsync(Admin admin, TransactionInfo info, CancellationToken cancellationToken)
     {
-        var producers = await Task.WhenAll(info.Partitions.Select(
-            partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
+        var producers = await admin.Transactions.DescribeProducersAsync(info.Partitions, cancellationToken).ConfigureAwait(false);
         var table = new Table("topic", "partition", "first offset", "last written");
-        foreach (var (partition, partitionProducers) in info.Partitions.Zip(producers))
+        foreach (var (partition, partitionProducers) in producers)
         {
             var transactionProducer = partitionProducers.FirstOrDefault(producer => producer.ProducerId == info.ProducerId);
             table.Add(partition.Topic, partition.Partition, transactionProducer?.TransactionStart,

@@ -22,17 +22,19 @@ internal static class TopicLookup
     public static async Task<List<TopicInfo>> FindAllAsync(
         Admin admin, IEnumerable<string> names, CancellationToken cancellationToken, bool skipsMissing = false)
     {
+        string[] distinct = [.. names.Distinct()];
+        var found = distinct.Length == 0 ? [] : await admin.Topics.TryDescribeAsync(distinct, cancellationToken).ConfigureAwait(false);
         var topics = new List<TopicInfo>();
-        foreach (var name in names.Distinct())
+        foreach (var name in distinct)
         {
-            try
+            if (found[name].Error != ErrorCode.UnknownTopicOrPartition)
             {
-                topics.Add(await (skipsMissing ? admin.Topics.DescribeAsync(name, cancellationToken)
-                    : FindAsync(admin, name, cancellationToken)).ConfigureAwait(false));
+                topics.Add(found[name].GetValue());
             }
-            catch (BarnabasException exception) when (skipsMissing && exception.Error == ErrorCode.UnknownTopicOrPartition)
+            else if (!skipsMissing)
             {
-                // The caller wants only existing topics.
+                // This lookup throws an error that suggests a similar name.
+                topics.Add(await FindAsync(admin, name, cancellationToken).ConfigureAwait(false));
             }
         }
 

@@ -182,24 +182,32 @@ internal sealed class ClusterDiagnosis(Admin admin)
     internal async Task<List<Finding>> CheckGroupsAsync(CancellationToken cancellationToken)
     {
         var findings = new List<Finding>();
-        foreach (var summary in await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
+        var listed = await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var summary in listed.Where(each => each is { Kind: GroupKind.Streams, State: GroupState.NotReady }))
         {
-            if (summary is { Kind: GroupKind.Streams, State: GroupState.NotReady })
-            {
-                findings.Add(new("groups", $"streams group {summary.Id} is not ready, and runs no tasks: create its source topics, "
-                    + "give co-partitioned topics equal partition counts, and allow it to create its internal topics"));
-            }
+            findings.Add(new("groups", $"streams group {summary.Id} is not ready, and runs no tasks: create its source topics, "
+                + "give co-partitioned topics equal partition counts, and allow it to create its internal topics"));
+        }
 
-            if (summary.Kind == GroupKind.Unknown || summary.State is not (GroupState.Empty or GroupState.Stable))
-            {
-                continue;
-            }
+        var described = await admin.Groups.TryDescribeAsync(
+            [.. listed.Where(each => each is { Kind: not GroupKind.Unknown, State: GroupState.Empty or GroupState.Stable })
+                .Select(each => each.Id)],
+            cancellationToken).ConfigureAwait(false);
+        var groups = described.Values.Where(each => each.Failure is null).Select(each => each.Value!).ToList();
+        var allLags = await admin.Groups.CreateReader(cancellationToken).ReadLagsAsync(groups).ConfigureAwait(false);
+        var failures = described.Values.Select(each => each.Failure).Concat(allLags.Values.Select(each => each.Failure))
+            .OfType<BarnabasException>();
+        if (failures.Where(each => each.Error != ErrorCode.GroupIdNotFound).ToList() is [var first, ..] failed)
+        {
+            findings.Add(Finding.Unknown("groups", $"{Wording.Count(failed.Count, "group")} cannot be read: {first.Message}"));
+        }
 
-            var group = await admin.Groups.DescribeAsync(summary.Id, cancellationToken).ConfigureAwait(false);
-            findings.AddRange(group.Kind == GroupKind.Share
-                ? await ShareGroupDiagnosis.CheckAsync(admin, group.Id, cancellationToken).ConfigureAwait(false) : []);
-            var lags = (await admin.Groups.GetLagAsync(summary.Id, cancellationToken).ConfigureAwait(false)).Where(
-                lag => lag is { Member: null, Lag: > 0 }).ToList();
+        findings.AddRange(await ShareGroupDiagnosis.CheckAsync(
+            admin, groups.Where(group => group.Kind == GroupKind.Share).Select(group => group.Id), cancellationToken)
+            .ConfigureAwait(false));
+        foreach (var group in groups)
+        {
+            var lags = (allLags[group.Id].Value ?? []).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
             if (group.Members.Count == 0 && lags.Count > 0)
             {
                 findings.Add(new("groups",

@@ -16,7 +16,7 @@ internal static class HangingTransactions
 
         var owners = (await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false)).Where(
             owner => before.Any(open => open.ProducerId == owner.ProducerId));
-        var known = await Task.WhenAll(owners.Select(owner => admin.Transactions.DescribeAsync(owner.Id, cancellationToken)))
+        var known = await admin.Transactions.DescribeExistingAsync(owners.Select(owner => owner.Id), cancellationToken)
             .ConfigureAwait(false);
 
         // A coordinator tracks a transaction until every partition has its marker. So a transaction is hanging if no coordinator reported
@@ -30,8 +30,8 @@ internal static class HangingTransactions
 
     private static async Task<IReadOnlyList<ProducerInfo>> FindOpenAsync(Admin admin, TopicInfo topic, CancellationToken cancellationToken)
     {
-        var producers = await Task.WhenAll(topic.GetPartitionsWithLeader()
-            .Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
-        return [.. producers.SelectMany(found => found).Where(producer => producer.TransactionStart is not null)];
+        var producers = await admin.Transactions.DescribeProducersAsync(topic.GetPartitionsWithLeader(), cancellationToken)
+            .ConfigureAwait(false);
+        return [.. producers.Values.SelectMany(found => found).Where(producer => producer.TransactionStart is not null)];
     }
 }

@@ -10,53 +10,64 @@ internal static class ShareGroupDiagnosis
     private const string TopicKey = "errors.deadletterqueue.topic.name", EnableKey = "errors.deadletterqueue.group.enable",
         PrefixKey = "errors.deadletterqueue.topic.name.prefix", AutoCreateKey = "errors.deadletterqueue.auto.create.topics.enable";
 
-    /// <summary>Returns a finding if the group's dead letters would be dropped. Settings that may not be read are not checked.</summary>
-    public static async Task<IEnumerable<Finding>> CheckAsync(Admin admin, string group, CancellationToken cancellationToken)
+    /// <summary>Returns a finding for each group whose dead letters would be dropped, and a note if some cannot be checked.</summary>
+    public static async Task<List<Finding>> CheckAsync(Admin admin, IEnumerable<string> groups, CancellationToken cancellationToken)
     {
-        try
+        var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Group, groups, cancellationToken).ConfigureAwait(false);
+        var targets = configs.Select(each => (Group: each.Key, Topic: Find(each.Value.Value!, TopicKey) ?? ""))
+            .Where(each => each.Topic.Length > 0).ToList();
+        var denied = configs.Where(each => each.Value.Failure is not null).Select(each => each.Key).ToList();
+        var findings = new List<Finding>();
+        if (targets.Count > 0)
         {
-            return await FindProblemAsync(admin, group, cancellationToken).ConfigureAwait(false) is { } problem
-                ? [new("groups", $"share group {group} loses its dead letters, because {problem}")]
-                : [];
+            var features = await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false);
+            var brokers = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+            var broker = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers[0]), cancellationToken).ConfigureAwait(false);
+            var topics = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, targets.Select(each => each.Topic), cancellationToken)
+                .ConfigureAwait(false);
+            foreach (var (group, topic) in targets)
+            {
+                if (topics[topic].Error == ErrorCode.TopicAuthorizationFailed)
+                {
+                    denied.Add(group);
+                }
+                else if (FindProblem(topic, topics[topic], features, broker) is { } problem)
+                {
+                    findings.Add(new("groups", $"share group {group} loses its dead letters, because {problem}"));
+                }
+            }
         }
-        catch (BarnabasException error) when (error.Error
-            is ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed)
+
+        if (denied.Count > 0)
         {
-            return [];
+            findings.Add(new(
+                "groups", $"whether share group {Wording.List(denied)} loses dead letters is unknown: the check needs DescribeConfigs on "
+                    + "the group and on its dead-letter topic", IsProblem: false));
         }
+
+        return findings;
     }
 
-    private static async Task<string?> FindProblemAsync(Admin admin, string group, CancellationToken cancellationToken)
+    private static string? FindProblem(
+        string topic, ItemResult<IReadOnlyList<ConfigEntry>> config, IReadOnlyList<FeatureInfo> features, IReadOnlyList<ConfigEntry> broker)
     {
-        if (Find(await DescribeAsync(ConfigResource.Group(group)).ConfigureAwait(false), TopicKey) is not { Length: > 0 } topic)
-        {
-            return null;
-        }
-
-        var cluster = await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false);
-        if (!cluster.Any(feature => feature is { Name: "share.version", Level: >= 2 }))
+        if (!features.Any(feature => feature is { Name: "share.version", Level: >= 2 }))
         {
             return "the feature share.version is below 2: run 'barnabas cluster features set share.version=2 --execute'";
         }
 
-        var brokers = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
-        var broker = await DescribeAsync(ConfigResource.Broker(brokers[0])).ConfigureAwait(false);
         if (Find(broker, PrefixKey) is { } prefix && !topic.StartsWith(prefix, StringComparison.Ordinal))
         {
             return $"the name of topic {topic} does not start with '{prefix}' ({PrefixKey}): choose such a name for {TopicKey}";
         }
 
-        try
-        {
-            return Find(await DescribeAsync(ConfigResource.Topic(topic)).ConfigureAwait(false), EnableKey) == "true" ? null
-                : $"topic {topic} does not accept them: run 'barnabas config set topic {topic} {EnableKey}=true'";
-        }
-        catch (BarnabasException error) when (error.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
+        if (config.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
         {
             return Find(broker, AutoCreateKey) == "true" ? null : $"topic {topic} does not exist: create it with {EnableKey}=true";
         }
 
-        Task<IReadOnlyList<ConfigEntry>> DescribeAsync(ConfigResource resource) => admin.Configs.DescribeAsync(resource, cancellationToken);
+        return Find(config.GetValue(), EnableKey) == "true" ? null
+            : $"topic {topic} does not accept them: run {new ShellCommand("config set", "topic", topic, $"{EnableKey}=true")}";
     }
 
     private static string? Find(IReadOnlyList<ConfigEntry> entries, string key) =>

@@ -12,7 +12,7 @@ namespace Barnabas.Client.Administering.Statistics;
 /// <param name="onFailure">Receives a broker's ID, or -1, and the failure of a request to it. Returns the reason to report.</param>
 internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline, Func<int, BarnabasException, UnknownReason> onFailure)
 {
-    private const short FirstBatchedFindCoordinator = 4, FirstBatchedOffsetFetch = 8, LastOffsetFetchWithTopicNames = 9;
+    private const short FirstBatchedOffsetFetch = 8, LastOffsetFetchWithTopicNames = 9;
     private const int MaxGroupsPerRequest = 1000;
 
     /// <summary>Returns one result per group, whose partitions have only their committed offsets.</summary>
@@ -27,9 +27,7 @@ internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline,
         try
         {
             found = await calls.SendAsync<FindCoordinatorResponse>(
-                RequestTarget.Any,
-                version => version >= FirstBatchedFindCoordinator
-                    ? new FindCoordinatorRequest { CoordinatorKeys = [.. groups] } : new FindCoordinatorRequest { Key = groups[0] },
+                RequestTarget.Any, version => FindCoordinatorMessages.CreateRequest(CoordinatorKind.Group, groups, version),
                 groups[0], _ => (ErrorCode.None, null), deadline).ConfigureAwait(false);
         }
         catch (BarnabasException error)
