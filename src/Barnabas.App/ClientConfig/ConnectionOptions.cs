@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 
 namespace Barnabas.App.ClientConfig;
 
@@ -47,10 +48,16 @@ internal sealed class ConnectionOptions
         (parsed.GetResult(BrokerOptions[0]) ?? parsed.GetResult(FileOption) ?? parsed.GetResult(SettingsOption.Flag)) is not null;
 
     /// <summary>Returns the connection options of a command line, each after a space, for a command that a message suggests.</summary>
-    public string Repeat(ParseResult parsed) => string.Concat(
-        from option in new[] { BrokerOptions[0], FileOption, SettingsOption.Flag }
-        from token in parsed.GetResult(option)?.Tokens ?? []
-        select token.Value.Contains(' ') ? $" {option} '{token.Value}'" : $" {option} {token.Value}");
+    public string Repeat(ParseResult parsed) => string.Concat(GetWords(parsed).Select(word => $" {ShellCommand.Quote(word)}"));
+
+    /// <summary>Returns the words of the connection options, for <see cref="ShellCommand.Format"/>.</summary>
+    public string[] GetWords(ParseResult parsed) =>
+    [
+        .. from option in new[] { BrokerOptions[0], FileOption, SettingsOption.Flag }
+           from token in parsed.GetResult(option)?.Tokens ?? []
+           from word in new[] { option, token.Value }
+           select word,
+    ];
 
     /// <summary>The settings of a command line.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or has no effect.</exception>

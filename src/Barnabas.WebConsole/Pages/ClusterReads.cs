@@ -13,6 +13,7 @@ internal static class ClusterReads
 {
     public const string DescribeCluster = "Describe on the cluster";
 
+    private static readonly Notice NoController = new(Tone.Danger, "The controller quorum does not respond", QuorumDiagnosis.NoController);
     private static readonly Subject Reassignments = new("the reassignments", DescribeCluster);
 
     public static Task<ClusterInfo> RequireBrokersAsync(this Visit visit) =>
@@ -49,10 +50,47 @@ internal static class ClusterReads
             async token => new[] { await visit.Visitor.Operator.Quorum.FindAsync(timeout, token) });
         if (found is [null])
         {
-            visit.Report(new Notice(Tone.Danger, "The controller quorum does not respond", QuorumDiagnosis.NoController));
+            visit.Report(NoController);
         }
 
         return found?[0];
+    }
+
+    /// <summary>
+    /// Returns true, and adds a notice, if there is no active controller. The brokers then keep reporting the last state of the partitions.
+    /// </summary>
+    public static async Task<bool> LacksControllerAsync(this Visit visit)
+    {
+        var (timeout, visitor) = (visit.GetElectionTimeout(), visit.Visitor);
+        async Task<QuorumInfo?[]> ReadAsync()
+        {
+            try
+            {
+                return [await visitor.Operator.Quorum.FindAsync(timeout, visitor.Ended)];
+            }
+            catch (Client.BarnabasException)
+            {
+                // The page is about topics, so it does not report a missing permission on the cluster.
+                return [];
+            }
+        }
+
+        try
+        {
+            var found = await visitor.Cache.GetAsync(
+                "the active controller", TimeSpan.FromSeconds(5), ReadAsync, visit.RemainingTime, visit.CancellationToken);
+            if (found is not [null])
+            {
+                return false;
+            }
+        }
+        catch (TimeoutException)
+        {
+            // A controller that is too slow for the page is reported like a missing one.
+        }
+
+        visit.Report(NoController);
+        return true;
     }
 
     /// <summary>Marks the replicas that reassignments are adding, unless the controller is too slow for the page.</summary>

@@ -56,7 +56,9 @@ internal static class OverviewPage
         if (problems.Count == 0)
         {
             var brokers = cluster.Brokers.Count == 1 ? "Its broker is" : $"All {cluster.Brokers.Count} brokers are";
-            return new Notice(Tone.Good, "The cluster is healthy", $"{brokers} up, and every replica is in sync.");
+            return new Notice(
+                Tone.Good, "The cluster is healthy",
+                $"{brokers} up, and every replica is in sync. 'barnabas doctor' also checks schedules and groups.");
         }
 
         var count = problems.Count(finding => !finding.IsUnknown);

@@ -11,8 +11,8 @@ internal static class TopicListPage
     public static async Task<Page> CreateAsync(Visit visit)
     {
         var (topicsTask, summaryTask, dirsTask) = (visit.RequireTopicsAsync(), visit.ReadSummaryAsync(), visit.ReadLogDirsAsync());
-        var marksTask = ReadMarksAsync();
-        await Task.WhenAll(topicsTask, summaryTask, dirsTask, marksTask);
+        var (marksTask, isStaleTask) = (ReadMarksAsync(), visit.LacksControllerAsync());
+        await Task.WhenAll(topicsTask, summaryTask, dirsTask, marksTask, isStaleTask);
         var (summary, sizes) = (summaryTask.Result, new PartitionSizes(dirsTask.Result));
         var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
         var topics = (await visit.MarkAddingAsync(topicsTask.Result)).Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
@@ -20,7 +20,8 @@ internal static class TopicListPage
             visit, "topics", topics, topic => topic.Name,
             new("Topic", topic => Links.Topic(topic.Name) with { Detail = marksTask.Result.GetValueOrDefault(topic.Name) },
                 topic => topic.Name),
-            new("ISR", topic => StateCells.Replication(topic.Partitions), topic => -StateCells.CountUnhealthy(topic.Partitions)),
+            new("ISR", topic => isStaleTask.Result ? Cell.Unknown : StateCells.Replication(topic.Partitions),
+                topic => -StateCells.CountUnhealthy(topic.Partitions)),
             new(Column.Number("Partitions"), topic => Figures.Count(topic.Partitions.Count), topic => topic.Partitions.Count),
             new(Column.Number("Replicas"), topic => StateCells.ReplicationFactor(topic.Partitions), topic => CountReplicas(topic)),
             new(Column.Number("Size"), topic => Figures.Bytes(sizes.Find(topic)), topic => sizes.Find(topic)),

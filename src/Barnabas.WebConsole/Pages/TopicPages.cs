@@ -18,9 +18,11 @@ internal static class TopicPages
     public static async Task<Page> CreateAsync(
         Visit visit, TopicInfo topic, string tab, IReadOnlyList<Block?> blocks, params Link[] actions)
     {
+        var isStale = visit.LacksControllerAsync();
         var mark = (await MirrorsPage.ReadMarksAsync(visit, [topic])).GetValueOrDefault(topic.Name);
         var partitions = (await visit.MarkAddingAsync([topic]))[0].Partitions;
-        Cell[] badges = [StateCells.Replication(partitions), Cell.Muted(Plural.Format(topic.Partitions.Count, "partition"))];
+        var state = await isStale ? Cell.Unknown : StateCells.Replication(partitions);
+        Cell[] badges = [state, Cell.Muted(Plural.Format(topic.Partitions.Count, "partition"))];
         return new Page(topic.Name, blocks)
         {
             Parent = new("Topics", "topics"), Badges = mark is null ? badges : [Cell.Badge(mark, Tone.Accent), .. badges],

@@ -178,9 +178,9 @@ internal static class TopicCommands
             var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
             if (parsed.GetValue(replicas) is { } factor)
             {
-                throw new ArgumentException("a new replication factor moves data, so it needs a plan: run 'barnabas cluster reassign "
-                    + $"{string.Join(' ', parsed.GetValue(names)!)} --replication-factor {factor}"
-                    + $"{ConnectionOptions.Shared.Repeat(parsed)}'");
+                var reassign = new ShellCommand("cluster reassign", parsed.GetValue(names)!).With("--replication-factor", factor)
+                    .Format(ConnectionOptions.Shared.GetWords(parsed));
+                throw new ArgumentException($"a new replication factor moves data, so it needs a plan: run '{reassign}'");
             }
 
             if (changes.Count == 0 && !parsed.Has(partitions))

@@ -40,7 +40,7 @@ internal sealed class ShareConsumption
         var topics = await (request.IsRegex ? TopicLookup.MatchAsync(admin, request.Topics, cancellationToken)
             : TopicLookup.FindAllAsync(admin, request.Topics, cancellationToken)).ConfigureAwait(false);
         var progress = new ShareGroupProgress(admin, group, TopicLookup.SelectPartitions(topics, null));
-        await progress.PrepareAsync(request.From, ConnectionOptions.Shared.Repeat(parsed), cancellationToken).ConfigureAwait(false);
+        await progress.PrepareAsync(request.From, ConnectionOptions.Shared.GetWords(parsed), cancellationToken).ConfigureAwait(false);
         var failures = 0;
         options.OnAcknowledgementFailed = failure =>
         {

@@ -19,7 +19,7 @@ internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartiti
     /// <param name="connection">The connection options, for a suggested command.</param>
     /// <param name="cancellationToken">Canceled by a signal.</param>
     /// <exception cref="ArgumentException">The group has another type.</exception>
-    public async Task PrepareAsync(RecordPosition? from, string connection, CancellationToken cancellationToken)
+    public async Task PrepareAsync(RecordPosition? from, string[] connection, CancellationToken cancellationToken)
     {
         var unstarted = await FindUnstartedAsync(cancellationToken).ConfigureAwait(false);
         if (unstarted.Length == 0)
@@ -36,10 +36,10 @@ internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartiti
         else if (from is null && reset == Latest && await FindNonEmptyAsync(unstarted, cancellationToken).ConfigureAwait(false)
             is [var first, ..])
         {
+            var seek = new ShellCommand("group seek", group).With("--topic", first.Topic).With("--to", "start").WithFlag("--execute");
             ErrorOutput.Report(
                 $"share group {group} skips the existing records of {first.Topic}, because its {ResetKey} is {Latest}. To read them, stop "
-                + $"its members and run 'barnabas group seek {group} --topic {first.Topic} --to start --execute{connection}'. "
-                + "For a new group, add --from start");
+                + $"its members and run '{seek.Format(connection)}'. For a new group, add --from start");
         }
     }
 

@@ -74,7 +74,7 @@ internal static class TopicLookup
             var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
             throw new ArgumentException(
                 $"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
-                ? $"did you mean '{nearest}'?" : $"create it with '{createCommand ?? $"barnabas topic create {name}"}'"));
+                ? $"did you mean '{nearest}'?" : $"create it with '{createCommand ?? new ShellCommand("topic create", name).Format([])}'"));
         }
     }
 }

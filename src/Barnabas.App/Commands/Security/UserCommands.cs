@@ -102,8 +102,9 @@ internal static class UserCommands
             files.ForEach(item => CredentialsFile.Validate(item.Path, user));
             if (await ExistsAsync(admin, user, cancellationToken).ConfigureAwait(false) == isNew)
             {
-                throw new ArgumentException(isNew ? $"user {user} already exists; change the password with 'barnabas user password {user}'"
-                    : $"there is no user {user}; add the user with 'barnabas user add {user}'");
+                throw new ArgumentException(isNew
+                    ? $"user {user} already exists; change the password with {new ShellCommand("user password", user)}"
+                    : $"there is no user {user}; add the user with {new ShellCommand("user add", user)}");
             }
 
             var password = files.Count > 0 ? CredentialsFile.GeneratePassword() : PasswordInput.Read(user, parsed.GetValue(file));

@@ -56,9 +56,10 @@ internal static class QuorumDiagnosis
         {
             if (QuorumChecks.FindObserver(quorum, voter.Id) is { } successor && !(successor.LastFetched < voter.LastFetched))
             {
+                var add = new ShellCommand("cluster quorum add", [$"{voter.Id}", .. quorum.Endpoints[voter.Id].Select(each => each.Url)]);
                 findings.Add(new(About, $"controller {voter.Id} has lost its metadata directory {voter.DirectoryId} and only observes the "
                     + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, "
-                    + $"or run 'barnabas cluster quorum remove {voter.Id}' and then 'barnabas cluster quorum add'"));
+                    + $"or run 'barnabas cluster quorum remove {voter.Id}' and then {add}"));
             }
             else if (!quorum.IsAvailable(voter))
             {

@@ -48,6 +48,8 @@ public sealed class HealthReportTests : IAsyncLifetime
         {
             Info = "their state is unknown", Metric = (Controller + "activecontrollercount", Broken: 0, Healthy: 1),
         },
+        ["vote lost"] = new(
+            test => test.WipeAsync(), "has lost its metadata directory", "quorum remove 3", test => test.FollowAdviceAsync()),
         ["disk failed"] = new(test => test.FailDiskAsync(), "of broker 2 is offline", "restart the broker", test => test.RepairDiskAsync())
         {
             Info = "disk offline", Metric = ("kafka_log_logmanager_offlinelogdirectorycount", Broken: 1, Healthy: 0),
@@ -167,6 +169,18 @@ public sealed class HealthReportTests : IAsyncLifetime
             Task.Run(() => InProcessCommands.Run("health", "-b", address)),
             Task.Run(() => InProcessCommands.Run("cluster", "can-stop", $"{leader}", "-b", address)));
         Assert.All(results, result => Assert.Contains("no active controller", result.Errors));
+        await using var console = new SeparateConsole(address, TimeSpan.FromSeconds(2));
+        foreach (var url in new[] { "topics", "topic-config?topic=wide", "cluster" })
+        {
+            Assert.DoesNotContain("in sync", (await console.Browser.GetUntilAsync(url, "no active controller")).Text);
+        }
+    }
+
+    private async Task WipeAsync()
+    {
+        await StopAsync(3);
+        Array.ForEach(["first", "second"], name => Directory.Delete(_cluster.Nodes[2].At(name), recursive: true));
+        await StartAllAsync();
     }
 
     private async Task<string> MoveLoneToSecondDiskAsync()
