@@ -1,5 +1,8 @@
 using System.Text.RegularExpressions;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
+using Barnabas.Shared;
+using Barnabas.Tests.Broker.Platform;
+
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>Checks subscription regexes against what RE2/J 1.8 accepts, rejects and matches.</summary>
@@ -23,6 +26,8 @@ public sealed class TopicPatternTests
     [InlineData("a++", "invalid nested repetition operator")]
     [InlineData("a{2}{3}", "invalid nested repetition operator")]
     [InlineData("*a", "missing argument to repetition operator")]
+    [InlineData("{2}", "missing argument to repetition operator")]
+    [InlineData("{+", "invalid nested repetition operator")]
     [InlineData("[b-a]", "invalid character class range")]
     [InlineData(@"\p{IsGreek}", "invalid character class range")]
     [InlineData(@"\p{Foo}", "invalid character class range")]
@@ -79,6 +84,11 @@ public sealed class TopicPatternTests
     [InlineData("a{1,2}[^-]b", "a.b")]
     [InlineData(@"\_", "_")]
     [InlineData("é", "")]
+    [InlineData("a[a-z0-9-_]+", "ab a-1")]
+    [InlineData(@"a[\w-.]+", "ab a-1 a.b")]
+    [InlineData("[[:a]", "a")]
+    [InlineData("a(?i)?b", "b ab")]
+    [InlineData("(?i)[[:^lower:]]", "_ 7")]
     public void Valid_pattern_matches_whole_names(string pattern, string matched)
     {
         string[] names = ["a", "b", "ab", "a-1", "a.b", "_", "7", "A"];
@@ -101,6 +111,34 @@ public sealed class TopicPatternTests
         Assert.Null(TopicPattern.Validate(pattern));
         var name = new string('a', 248);
         Assert.Equal(name, string.Join(' ', TopicPattern.Compile(pattern).Match([name, name[1..] + "!\n"])));
+    }
+
+    [Fact]
+    public void Operators_that_flags_separate_cannot_exhaust_the_stack() =>
+        Assert.Equal("expression nests too deeply", TopicPattern.Validate("a" + string.Concat(Enumerable.Repeat("*(?)", 8_000))));
+
+    [PeerFact(Need.Kafka)]
+    [Trait("Category", "Slow")]
+    public void Generated_patterns_have_the_errors_and_matches_of_RE2J()
+    {
+        using var folder = new TempFolder();
+        var random = new Random(1);
+        string[] patterns = [.. Enumerable.Range(0, 20_000).Select(_ => PatternGenerator.Create(random)).Distinct()];
+        File.WriteAllLines(folder.At("patterns"), patterns);
+        using var java = Programs.Start("java",
+        [
+            "-cp", ApacheKafka.ClassPath, Checkout.At("tests/kafka/PatternOracle.java"), folder.At("patterns"), folder.At("results"),
+            string.Join(' ', PatternGenerator.Names),
+        ]);
+        java.WaitForExit();
+        var expected = File.ReadAllLines(folder.At("results"));
+        Assert.Equal(patterns.Zip(expected), patterns.Select(pattern => (pattern, TopicPattern.Validate(pattern) ?? Match(pattern))));
+
+        static string Match(string pattern)
+        {
+            var isMatch = TopicPattern.Compile(pattern).CreateMatcher();
+            return string.Concat(PatternGenerator.Names.Select(name => isMatch(name) ? '1' : '0'));
+        }
     }
 
     /// <summary>Generates random patterns in the syntax that both engines support.</summary>

@@ -8,6 +8,9 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// </summary>
 internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = false, char Other = '\0')
 {
+    // The only non-ASCII characters that are another case of an ASCII letter.
+    private const int LongS = 0x17F, KelvinSign = 0x212A;
+
     public static readonly PatternClass All = new(UInt128.MaxValue, HasOthers: true);
     public static readonly PatternClass Digits = FromPredicate(c => c is >= '0' and <= '9');
     public static readonly PatternClass Words = FromPredicate(c => char.IsAsciiLetterOrDigit(c) || c == '_');
@@ -55,6 +58,15 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
     public static PatternClass Range(int first, int last) =>
         FromPredicate(c => c >= first && c <= last) with { HasOthers = first <= 128 && last >= 0x10FFFF };
 
+    /// <summary>Like <see cref="Range(int, int)"/>, optionally with every ASCII letter that is another case of a character in it.</summary>
+    public static PatternClass Range(int first, int last, bool ignoresCase)
+    {
+        bool Has(int rune) => rune >= first && rune <= last;
+        return ignoresCase
+            ? (Range(first, last) | FromPredicate(c => (c == 's' && Has(LongS)) || (c == 'k' && Has(KelvinSign)))).IgnoreCase()
+            : Range(first, last);
+    }
+
     /// <summary>Returns the class with both cases of each letter.</summary>
     public PatternClass IgnoreCase()
     {
@@ -84,8 +96,15 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
     };
 
     /// <summary>Returns the Unicode category or script with this name, or null.</summary>
-    public static PatternClass? Unicode(string name)
+    public static PatternClass? Unicode(string name, bool ignoresCase)
     {
+        if (ignoresCase)
+        {
+            // To the lowercase letters, RE2/J adds only those capitals that also have a non-ASCII case.
+            var set = Unicode(name, ignoresCase: false);
+            return name == "Ll" ? set | FromPredicate(c => c is 'K' or 'S') : set?.IgnoreCase();
+        }
+
         if (name == "Any")
         {
             return All;

@@ -6,7 +6,7 @@ internal static class PatternEscapes
     private const int LargestRune = 0x10FFFF;
 
     /// <summary>Consumes a class such as <c>\d</c> or <c>\p{Greek}</c>. Returns null, without consuming, for anything else.</summary>
-    public static PatternClass? TryTakeClass(PatternReader reader)
+    public static PatternClass? TryTakeClass(PatternReader reader, bool ignoresCase)
     {
         foreach (var (name, set) in new[] { ('d', PatternClass.Digits), ('s', PatternClass.Spaces), ('w', PatternClass.Words) })
         {
@@ -23,10 +23,10 @@ internal static class PatternEscapes
 
         if (reader.TryTake(@"\p"))
         {
-            return Named(reader, isNegated: false);
+            return Named(reader, isNegated: false, ignoresCase);
         }
 
-        return reader.TryTake(@"\P") ? Named(reader, isNegated: true) : null;
+        return reader.TryTake(@"\P") ? Named(reader, isNegated: true, ignoresCase) : null;
     }
 
     /// <summary>Consumes an escaped character.</summary>
@@ -60,14 +60,14 @@ internal static class PatternEscapes
             case 'v':
                 return '\v';
             default:
-                // Any ASCII punctuation may be escaped, but letters and digits other than those above may not.
-                return c < 128 && !char.IsAsciiLetterOrDigit((char)c) ? c : throw Invalid();
+                // Any character may be escaped, except the ASCII letters and digits other than those above.
+                return c >= 128 || !char.IsAsciiLetterOrDigit((char)c) ? c : throw Invalid();
         }
     }
 
     private static PatternException Invalid() => new("invalid escape sequence");
 
-    private static PatternClass Named(PatternReader reader, bool isNegated)
+    private static PatternClass Named(PatternReader reader, bool isNegated, bool ignoresCase)
     {
         if (reader.AtEnd)
         {
@@ -83,7 +83,7 @@ internal static class PatternEscapes
             name = name[1..];
         }
 
-        var set = PatternClass.Unicode(name) ?? throw new PatternException("invalid character class range");
+        var set = PatternClass.Unicode(name, ignoresCase) ?? throw new PatternException("invalid character class range");
         return isNegated ? ~set : set;
     }
 

@@ -25,7 +25,7 @@ internal sealed class PatternParser
     private bool _ignoresCase;
     private bool _dotAll;
     private bool _multiline;
-    private int _depth;
+    private int _depth, _stackedRepetitions;
 
     private PatternParser(string expression) => _reader = new PatternReader(expression);
 
@@ -46,58 +46,55 @@ internal sealed class PatternParser
         var size = 0L;
         var choices = ImmutableArray.CreateBuilder<PatternNode>();
         var parts = ImmutableArray.CreateBuilder<PatternNode>();
+        var lastSize = 0L;
         while (!_reader.AtEnd && _reader.Peek != ')')
         {
             if (_reader.TryTake('|'))
             {
                 choices.Add(new PatternNode.Sequence(parts.ToImmutable()));
                 parts.Clear();
-                continue;
             }
-
-            var (part, partSize) = Piece();
-            parts.Add(part);
-            size = Limited(size + partSize);
+            else if (_reader.TakeRepetition(MaxRepeat) is { } repetition)
+            {
+                // An operator applies to the last part, even if flags or an empty quotation lie between them.
+                EndOperator(parts.Count > 0);
+                CountStackedRepetition(parts[^1]);
+                parts[^1] = new PatternNode.Repeat(parts[^1], repetition.Min, repetition.Max);
+                var repeatedSize = Limited(lastSize * Math.Max(1, repetition.Max ?? repetition.Min));
+                size = Limited(size - lastSize + repeatedSize);
+                lastSize = repeatedSize;
+            }
+            else
+            {
+                foreach (var (node, nodeSize) in Parts())
+                {
+                    parts.Add(node);
+                    size = Limited(size + nodeSize);
+                    lastSize = nodeSize;
+                }
+            }
         }
 
         choices.Add(new PatternNode.Sequence(parts.ToImmutable()));
         return (choices.Count == 1 ? choices[0] : new PatternNode.Choice(choices.ToImmutable()), size);
     }
 
-    private (PatternNode Node, long Size) Piece()
+    // Parses an atom, the characters of a quotation, or flags, which add no part.
+    private List<(PatternNode Node, long Size)> Parts()
     {
-        if (_reader.Peek is '*' or '+' or '?')
-        {
-            throw new PatternException("missing argument to repetition operator");
-        }
-
         if (_reader.TryTake(@"\Q"))
         {
-            return Quoted();
+            return [.. _reader.TakeUntil(@"\E").EnumerateRunes().Select(rune => (Literal(rune.Value), 1L))];
         }
 
-        var (atom, size) = Atom();
-        return Repeated(atom, size);
-    }
-
-    // A repetition after quoted text applies only to its last character.
-    private (PatternNode Node, long Size) Quoted()
-    {
-        var text = _reader.TakeUntil(@"\E");
-        if (text.Length == 0)
+        if (_reader.TryTake('{'))
         {
-            return (Nothing, 0);
+            // RE2/J treats a brace that starts no count as a literal, but allows no operator after it.
+            return _reader.TakeRepetition(MaxRepeat) is null ? [(Literal('{'), 1)] : throw NestedRepetition();
         }
 
-        var parts = ImmutableArray.CreateBuilder<PatternNode>(text.Length);
-        foreach (var c in text[..^1])
-        {
-            parts.Add(Literal(c));
-        }
-
-        var (last, size) = Repeated(Literal(text[^1]), text.Length);
-        parts.Add(last);
-        return (new PatternNode.Sequence(parts.ToImmutable()), size);
+        var atom = Atom();
+        return atom.Size == 0 ? [] : [atom];
     }
 
     private (PatternNode Node, long Size) Atom()
@@ -134,8 +131,8 @@ internal sealed class PatternParser
             }
         }
 
-        return PatternEscapes.TryTakeClass(_reader) is { } set
-            ? new PatternNode.Character(_ignoresCase ? set.IgnoreCase() : set)
+        return PatternEscapes.TryTakeClass(_reader, _ignoresCase) is { } set
+            ? new PatternNode.Character(set)
             : Literal(PatternEscapes.TakeCharacter(_reader));
     }
 
@@ -212,36 +209,43 @@ internal sealed class PatternParser
         throw new PatternException("invalid or unsupported Perl syntax");
     }
 
-    // Parses at most one repetition operator after an atom.
-    private (PatternNode Node, long Size) Repeated(PatternNode node, long size)
+    // Completes a repetition operator, whose only permitted suffix is the question mark that makes it lazy.
+    private void EndOperator(bool hasArgument)
     {
-        if (_reader.TakeRepetition(MaxRepeat) is not { } repetition)
+        if (!hasArgument)
         {
-            return (node, size);
+            throw new PatternException("missing argument to repetition operator");
         }
 
         _reader.TryTake('?');
         if (_reader.TakeRepetition(MaxRepeat) is not null)
         {
-            throw new PatternException("invalid nested repetition operator");
+            throw NestedRepetition();
         }
-
-        var times = Math.Max(1, repetition.Max ?? repetition.Min);
-        return (new PatternNode.Repeat(node, repetition.Min, repetition.Max), Limited(size * times));
     }
+
+    // Operators that only flags separate nest without parentheses, and deepen the compiler's recursion like groups.
+    private void CountStackedRepetition(PatternNode argument)
+    {
+        if (argument is PatternNode.Repeat && ++_stackedRepetitions > MaxDepth)
+        {
+            throw new PatternException("expression nests too deeply");
+        }
+    }
+
+    private static PatternException NestedRepetition() => new("invalid nested repetition operator");
 
     private static long Limited(long size) => size <= MaxSize ? size : throw new PatternException("invalid repeat count");
 
     private PatternNode Literal(int rune)
     {
-        if (rune >= 128)
+        if (rune >= 128 && !(_ignoresCase && PatternClass.Range(rune, rune, ignoresCase: true).Bits != 0))
         {
             // A lone surrogate matches no name.
             var units = Rune.IsValid(rune) ? char.ConvertFromUtf32(rune) : "\0";
             return new PatternNode.Sequence([.. units.Select(c => new PatternNode.Character(new PatternClass(0, Other: c)))]);
         }
 
-        var set = PatternClass.Range(rune, rune);
-        return new PatternNode.Character(_ignoresCase ? set.IgnoreCase() : set);
+        return new PatternNode.Character(PatternClass.Range(rune, rune, _ignoresCase));
     }
 }

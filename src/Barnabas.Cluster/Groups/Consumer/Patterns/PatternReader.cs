@@ -35,6 +35,9 @@ internal sealed class PatternReader(string text)
         return takes;
     }
 
+    /// <summary>Consumes the hyphen of a range in a class. A hyphen before the closing bracket is a literal instead.</summary>
+    public bool TryTakeRangeHyphen() => !text.AsSpan(_position).StartsWith("-]", StringComparison.Ordinal) && TryTake('-');
+
     public bool TryTake(string expected)
     {
         var takes = string.CompareOrdinal(text, _position, expected, 0, expected.Length) == 0;
@@ -63,6 +66,10 @@ internal sealed class PatternReader(string text)
 
         return TakeUntil(end.ToString());
     }
+
+    /// <summary>Returns whether the remaining text starts with one string, and contains another after its first character.</summary>
+    public bool IsAtDelimited(string start, string end) => text.AsSpan(_position).StartsWith(start, StringComparison.Ordinal)
+        && text.AsSpan(_position + 1).Contains(end, StringComparison.Ordinal);
 
     /// <summary>Consumes a repetition operator. Returns null, without consuming, if there is none.</summary>
     public (int Min, int? Max)? TakeRepetition(int maxRepeat)

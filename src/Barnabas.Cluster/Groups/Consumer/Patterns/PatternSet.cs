@@ -16,7 +16,7 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
                 throw Unclosed();
             }
 
-            set |= Item(isFirst);
+            set |= Item();
             if (reader.AtEnd)
             {
                 throw Unclosed();
@@ -24,45 +24,39 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
         }
 
         reader.Take();
-        set = ignoresCase ? set.IgnoreCase() : set;
         return isNegated ? ~set : set;
     }
 
-    private PatternClass Item(bool isFirst)
+    // A hyphen that follows a complete item, as in [a-z0-9-_], is an ordinary character.
+    private PatternClass Item()
     {
-        if (reader.TryTake("[:"))
+        if (reader.IsAtDelimited("[:", ":]"))
         {
-            var isNegated = reader.TryTake('^');
-            var name = reader.TakeUntilRequired(']', "missing closing ]");
-            var posix = (name.EndsWith(':') ? PatternClass.Posix(name[..^1]) : null) ?? throw InvalidRange();
-            return isNegated ? ~posix : posix;
+            return Posix();
         }
 
-        if (reader.Peek == '\\' && PatternEscapes.TryTakeClass(reader) is { } named)
+        if (reader.Peek == '\\' && PatternEscapes.TryTakeClass(reader, ignoresCase) is { } named)
         {
             return named;
         }
 
-        if (reader.Peek == '-' && !isFirst)
-        {
-            // A hyphen is a literal only at either end of the class.
-            reader.Take();
-            return reader.Peek == ']' ? PatternClass.Range('-', '-') : throw InvalidRange();
-        }
-
         var low = Character();
         var high = low;
-        if (reader.TryTake('-'))
+        if (reader.TryTakeRangeHyphen())
         {
-            if (reader.Peek == ']')
-            {
-                return PatternClass.Range(low, low) | PatternClass.Range('-', '-');
-            }
-
             high = reader.AtEnd ? throw Unclosed() : Character();
         }
 
-        return high < low ? throw InvalidRange() : PatternClass.Range(low, high);
+        return high < low ? throw InvalidRange() : PatternClass.Range(low, high, ignoresCase);
+    }
+
+    private PatternClass Posix()
+    {
+        reader.TryTake("[:");
+        var isNegated = reader.TryTake('^');
+        var set = PatternClass.Posix(reader.TakeUntil(":]")) ?? throw InvalidRange();
+        set = ignoresCase ? set.IgnoreCase() : set;
+        return isNegated ? ~set : set;
     }
 
     private int Character() => reader.Peek == '\\' ? PatternEscapes.TakeCharacter(reader) : reader.TakeRune();
