@@ -126,13 +126,21 @@ internal sealed class ClusterCheck
     private async Task CheckTopicsAsync(Admin admin)
     {
         const string Key = StoredConfigCheck.TieredTopicKey;
-        var (tiered, unread) = (new List<string>(), new List<string>());
+        List<string> tiered = [], external = [], unread = [];
         foreach (var topics in (await admin.Configs.ListAsync(ConfigKind.Topic, _cancellationToken).ConfigureAwait(false))
             .Chunk(TopicsPerRequest))
         {
-            var values = await admin.Configs.GetTopicValuesAsync(topics, [Key], _cancellationToken).ConfigureAwait(false);
+            var values = await admin.Configs.GetTopicValuesAsync(topics, [Key, .. ExternalStorageKeys.TopicKeys], _cancellationToken)
+                .ConfigureAwait(false);
+            bool IsOn(string topic, string key) => bool.TryParse(values.GetValueOrDefault((topic, key)), out var isOn) && isOn;
             unread.AddRange(topics.Where(topic => !values.ContainsKey((topic, Key))));
-            tiered.AddRange(topics.Where(topic => bool.TryParse(values.GetValueOrDefault((topic, Key)), out var isTiered) && isTiered));
+            tiered.AddRange(topics.Where(topic => IsOn(topic, Key)));
+            external.AddRange(topics.Where(topic => ExternalStorageKeys.TopicKeys.Any(key => IsOn(topic, key))));
+        }
+
+        if (external.Count > 0)
+        {
+            Add(Severity.Blocker, null, $"these topics have records in object storage: {Join(external)}. {ExternalStorageKeys.Remedy}");
         }
 
         if (tiered.Count > 0)

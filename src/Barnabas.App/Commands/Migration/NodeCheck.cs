@@ -155,6 +155,14 @@ internal sealed class NodeCheck
             }
         }
 
+        foreach (var setting in settings.Values)
+        {
+            if (ExternalStorageKeys.Check(setting.Key, setting.Value) is { } external)
+            {
+                Add(Severity.Blocker, $"{setting.Origin}: {external}");
+            }
+        }
+
         if (Config is not null)
         {
             CheckConfig(Config);

@@ -24,6 +24,9 @@ internal static class RunningConfigCheck
         IEnumerable<(Severity Severity, string? Message)> findings = node?.Config is null
             ? CheckWithoutFile(dynamic.Concat(running))
             : [.. CheckDynamic(node, clusterWide, perBroker), (Severity.Unchecked, DescribeOverrides(node, running))];
+        findings = findings.Concat(
+            dynamic.Concat(running).Select(setting => ExternalStorageKeys.Check(setting.Key, setting.Value)).Distinct()
+                .Select(external => (Severity.Blocker, external is null ? null : $"running broker: {external}")));
         var ignored = NodeCheck.DescribeIgnoredKeys(dynamic.Select(setting => setting.Key).Distinct());
         return findings.Append((Severity.Note, ignored is not null ? $"dynamic configuration: {ignored}" : null))
             .Where(finding => finding.Item2 is not null).Select(finding => new MigrationFinding(finding.Item1, id, finding.Item2!));

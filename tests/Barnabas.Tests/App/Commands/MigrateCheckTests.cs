@@ -48,6 +48,18 @@ public sealed class MigrateCheckTests(CommandShell shell)
         Assert.Contains(Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { File = file })).Message, blockers);
     }
 
+    [Theory]
+    [InlineData("elasticstream.enable", "true", true), InlineData("elasticstream.enable", "false", false)]
+    [InlineData("s3.data.buckets", "0@s3://data", true), InlineData("confluent.tier.feature", "TRUE", true)]
+    [InlineData("diskless.storage.system.enable", "true", true)]
+    public async Task Storage_outside_the_log_directories_is_a_blocker(string key, string value, bool blocks)
+    {
+        var result = await shell.CallAsync($"migrate check {shell.Save($"{Loopback}{key}={value}")} -o json");
+        Assert.Equal(blocks, GetFindings(result, "blocker").Any(finding => finding.Contains(key, StringComparison.Ordinal)));
+        var running = RunningConfigCheck.Run(1, [new(key, value, Barnabas.Client.Administering.ConfigSource.File, null, false, true)], null);
+        Assert.Equal(blocks, running.Any(finding => finding.Severity == Severity.Blocker));
+    }
+
     [Fact]
     public async Task File_with_byte_order_mark_and_CRLF_gives_the_same_result()
     {
