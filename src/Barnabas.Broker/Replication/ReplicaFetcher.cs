@@ -245,10 +245,15 @@ internal sealed class ReplicaFetcher
         {
             while (cursor.NextPartition())
             {
-                if (_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed)
-                    && followed is { IsInSession: true, IsBusy: false })
+                var followed = _partitions.GetValueOrDefault((cursor.TopicId, cursor.Partition));
+                if (followed is { IsInSession: true, IsBusy: false })
                 {
                     OnResponse(followed, cursor, frame);
+                }
+                else if (followed is not null && cursor.LogStartOffset > followed.Replica.View.LogStartOffset)
+                {
+                    // The leader reports a new log start offset only once, unless the partition is added to the session again.
+                    Forget(followed);
                 }
             }
         }
