@@ -4,6 +4,7 @@ using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Cluster.StateMachines;
 
@@ -81,6 +82,7 @@ internal sealed class BrokerShares(
                     Replicas = broker.Logs.Replicas.Table,
                     Image = () => broker.Quorum.Publisher.Image,
                     Config = broker.Config.Groups.Coordinator.Share,
+                    GetMaxStateBytes = image => broker.Live.GetLogConfig(image, SharePartitionKey.StateTopic).MaxMessageBytes,
                     SessionSlots = SessionSlots,
                     SendState = state.Send,
                     WriteDeadLetters = new DeadLetterWriter(broker, deadLetterBrokers, () => _isStopped).Write,

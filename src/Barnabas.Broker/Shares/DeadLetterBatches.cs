@@ -9,6 +9,12 @@ using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Broker.Shares;
 
+/// <summary>A batch of dead letters. Immutable.</summary>
+/// <param name="Bytes">The encoded batch.</param>
+/// <param name="Count">The number of letters.</param>
+/// <param name="OmittedOffsets">The source offsets whose key and value should have been copied, but were not.</param>
+internal sealed record DeadLetterBatch(byte[] Bytes, int Count, IReadOnlyList<long> OmittedOffsets);
+
 /// <summary>
 /// Builds the record batches for some dead letters, with Kafka's headers. Blocks on the disk if the group copies keys and values. Owned by
 /// one job of the <see cref="DeadLetterWriter"/>.
@@ -17,53 +23,104 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
 {
     private const int HeaderCount = 6, RecordOverheadBytes = 32, TargetBatchBytes = 512 << 10, MaxSourceBytes = 256 << 20;
 
-    private int _rangeIndex;
-    private long _offset = letters.Ranges[0].FirstOffset;
+    private Position _position = new(0, letters.Ranges[0].FirstOffset), _builtEnd;
 
-    public bool IsDone => _rangeIndex == letters.Ranges.Count;
+    public bool IsDone => _position.RangeIndex == letters.Ranges.Count;
+
+    /// <summary>Moves past the batch that was built last.</summary>
+    public void Advance() => _position = _builtEnd;
 
     /// <summary>
-    /// Builds the next batch. A letter loses its key and value if the source record is gone or unreadable, or if the letter would exceed
-    /// the topic's size limit; its headers still identify the record.
+    /// Builds a batch from the current position. A letter loses its key and value if the source record is gone or unreadable, or if the
+    /// letter exceeds the topic's size limit even when it is compressed; its headers still identify the record.
     /// </summary>
-    /// <exception cref="IOException">The disk failed. The next call starts at the same letter.</exception>
-    public byte[] BuildNext(LogConfig destination, long nowMs, out int count)
+    /// <exception cref="IOException">The disk failed.</exception>
+    public DeadLetterBatch Build(LogConfig destination, long nowMs)
     {
-        var maxBytes = Math.Min(Math.Min(destination.MaxMessageBytes, destination.SegmentBytes), destination.MaxDecompressedMessageBytes);
+        // The margin allows for a codec that enlarges the records.
+        var sharedBytes = Math.Min(TargetBatchBytes, Math.Min(GetMaxBytes(destination), destination.MaxDecompressedMessageBytes) / 4 * 3);
         using ByteWriter output = new(), headers = new(), source = new();
         using var batch = new RecordBatchBuilder(output);
         batch.Begin(new BatchOptions { Compression = destination.StoredCompression ?? CompressionType.None });
-        var (index, offset, sourceHeader) = (_rangeIndex, _offset, (RecordBatchHeader?)null);
+        var omitted = new List<long>();
+        RecordBatchHeader? sourceHeader = null;
         var reader = new RecordReader([], count: 0);
-        while (index < letters.Ranges.Count)
+        for (_builtEnd = _position; _builtEnd.RangeIndex < letters.Ranges.Count; _builtEnd = GetNext(_builtEnd))
         {
+            var offset = _builtEnd.Offset;
             if (letters.Settings.CopiesDeadLetterRecords && (sourceHeader is null || offset > sourceHeader.Value.LastOffset))
             {
                 sourceHeader = ReadSourceBatch(offset, source);
                 reader = new RecordReader(source.Written, sourceHeader?.RecordCount ?? 0);
             }
 
-            WriteHeaders(headers, letters.Ranges[index], offset);
-            var isFound = TryFind(ref reader, offset - (sourceHeader?.BaseOffset ?? 0), out var record);
-            var fixedBytes = headers.Length + RecordOverheadBytes;
-            var copiedBytes = isFound ? (long)record.Key.Span.Length + record.Value.Span.Length : 0;
-            var isCopied = isFound && RecordBatchHeader.HeaderBytes + fixedBytes + copiedBytes <= maxBytes;
-            if (batch.Count > 0 && batch.SizeBytes + fixedBytes + (isCopied ? copiedBytes : 0) > Math.Min(maxBytes, TargetBatchBytes))
+            WriteHeaders(headers, letters.Ranges[_builtEnd.RangeIndex], offset);
+            var isCopied = TryFind(ref reader, offset - (sourceHeader?.BaseOffset ?? 0), out var record);
+            var copiedBytes = isCopied ? (long)record.Key.Span.Length + record.Value.Span.Length : 0;
+            var isFull = batch.SizeBytes + headers.Length + RecordOverheadBytes + copiedBytes > sharedBytes;
+            if (isFull && batch.Count > 0)
             {
                 break;
             }
 
+            if (isFull && isCopied && BuildAlone(record, headers, destination, nowMs) is { } alone)
+            {
+                _builtEnd = GetNext(_builtEnd);
+                return new DeadLetterBatch(alone, Count: 1, omitted);
+            }
+
+            isCopied &= !isFull;
+            if (!isCopied && letters.Settings.CopiesDeadLetterRecords)
+            {
+                omitted.Add(offset);
+            }
+
             batch.Append(
                 batch.Count, nowMs, isCopied ? record.Key : default, isCopied ? record.Value : default, HeaderCount, headers.Written);
-            if (offset++ == letters.Ranges[index].LastOffset && ++index < letters.Ranges.Count)
+        }
+
+        batch.End();
+        return new DeadLetterBatch(output.Written.ToArray(), batch.Count, omitted);
+    }
+
+    private static int GetMaxBytes(LogConfig destination) => Math.Min(destination.MaxMessageBytes, destination.SegmentBytes);
+
+    /// <summary>Builds a batch for one large letter, with the first permitted codec that makes it fit. Returns null if none does.</summary>
+    private static byte[]? BuildAlone(in Record record, ByteWriter headers, LogConfig destination, long nowMs)
+    {
+        var recordBytes = (long)record.Key.Span.Length + record.Value.Span.Length + headers.Length + RecordOverheadBytes;
+        CompressionType[] codecs =
+            destination.StoredCompression is { } stored ? [stored] : [CompressionType.None, CompressionType.Zstd, CompressionType.Gzip];
+        foreach (var codec in codecs)
+        {
+            if (codec != CompressionType.None && recordBytes > destination.MaxDecompressedMessageBytes)
             {
-                offset = letters.Ranges[index].FirstOffset;
+                continue;
+            }
+
+            using var output = new ByteWriter();
+            using var batch = new RecordBatchBuilder(output);
+            batch.Begin(new BatchOptions { Compression = codec });
+            batch.Append(0, nowMs, record.Key, record.Value, HeaderCount, headers.Written);
+            batch.End();
+            if (output.Length <= GetMaxBytes(destination))
+            {
+                return output.Written.ToArray();
             }
         }
 
-        (_rangeIndex, _offset, count) = (index, offset, batch.Count);
-        batch.End();
-        return output.Written.ToArray();
+        return null;
+    }
+
+    private Position GetNext(Position position)
+    {
+        if (position.Offset < letters.Ranges[position.RangeIndex].LastOffset)
+        {
+            return position with { Offset = position.Offset + 1 };
+        }
+
+        var index = position.RangeIndex + 1;
+        return new Position(index, index < letters.Ranges.Count ? letters.Ranges[index].FirstOffset : -1);
     }
 
     // The reader stays before the first record that is not below the offset delta.
@@ -117,6 +174,10 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
 
             return RecordCompression.Decompress(header.Compression, body, records, MaxSourceBytes) == ErrorCode.None ? header : null;
         }
+        catch (MalformedException)
+        {
+            return null;
+        }
         finally
         {
             slice.Bytes.Release();
@@ -135,4 +196,7 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
         Write("__dlq.errors.delivery.count"u8, range.DeliveryCount.ToString(CultureInfo.InvariantCulture));
         Write("__dlq.errors.message"u8, range.IsRejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.");
     }
+
+    /// <summary>A letter, by the index of its range and its source offset.</summary>
+    private readonly record struct Position(int RangeIndex, long Offset);
 }

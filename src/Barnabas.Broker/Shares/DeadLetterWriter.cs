@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Schedules;
+using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schedules;
 using Barnabas.Cluster.Shares.Delivery;
@@ -12,14 +13,14 @@ namespace Barnabas.Broker.Shares;
 
 /// <summary>
 /// Writes the dead letters of share partitions with acks=all. As in Kafka, letters are dropped if their topic is not set up for them. While
-/// a valid topic is merely unavailable, they are retried for as long as this broker leads their source. Owned by a background loop; any
-/// thread may call <see cref="Write"/>.
+/// a valid topic is unavailable or rejects them, they are retried for as long as this broker leads their source. Owned by a background loop;
+/// any thread may call <see cref="Write"/>.
 /// </summary>
 internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerConnections brokers, Func<bool> isStopped)
 {
     private const string EnableKey = "errors.deadletterqueue.group.enable", PrefixKey = "errors.deadletterqueue.topic.name.prefix";
     private const string AutoCreateKey = "errors.deadletterqueue.auto.create.topics.enable";
-    private const int MinBackoffMs = 50, MaxBackoffMs = 5_000, MaxCreateAttempts = 8;
+    private const int MinBackoffMs = 50, MaxBackoffMs = 5_000, FirstReportedFailure = 5, FailuresPerReport = 12;
 
     private readonly Loop _loop = new("dead-letters", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
     private readonly ReleaseWriter _writer = new(broker.Config.NodeId, broker.Logs.Replicas.Table, brokers, broker.Traffic);
@@ -36,8 +37,13 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
             return;
         }
 
-        if ((job.Batch is null && job.Batches.IsDone) || letters.Settings.DeadLetterTopic is not { } name
-            || letters.Source.CheckLeader(-1) != ErrorCode.None)
+        // An operator may resolve a failure by giving the group another topic.
+        if (job.Failures > 0)
+        {
+            job.Topic = ShareGroupSettings.From(image, broker.Config.Groups.Coordinator.Share, letters.GroupId).DeadLetterTopic;
+        }
+
+        if (job.Batches.IsDone || job.Topic is not { } name || letters.Source.CheckLeader(-1) != ErrorCode.None)
         {
             job.Done(job.WrittenCount);
         }
@@ -72,63 +78,75 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
 
     private void OnCreated(Job job, ErrorCode error)
     {
-        if (error is ErrorCode.None or ErrorCode.TopicAlreadyExists || job.Failures < MaxCreateAttempts)
-        {
-            RetryLater(job);
-        }
-        else
+        if (error == ErrorCode.InvalidTopicException)
         {
             Drop(job, $"it cannot be created: {error.ProtocolName()}");
         }
+        else
+        {
+            RetryLater(job, $"its creation ended with {error.ProtocolName()}");
+        }
     }
 
+    // Each attempt builds its batch again, because the topic's limits may have changed.
     private void Send(Job job, ScheduleDestination destination)
     {
+        DeadLetterBatch batch;
         try
         {
-            job.Batch ??= (job.Batches.BuildNext(destination.Config, job.OmitsTimestamps ? -1 : _loop.NowWallMs, out var count), count);
+            batch = job.Batches.Build(destination.Config, job.OmitsTimestamps ? -1 : _loop.NowWallMs);
         }
         catch (IOException e)
         {
             job.Letters.Source.ReadFailed(e);
-            RetryLater(job);
+            RetryLater(job, $"the records cannot be read: {e.Message}");
             return;
         }
 
         var partition = job.Letters.Source.Partition.Partition % destination.Topic.Partitions.Length;
-        _writer.Write(destination, partition, job.Batch.Value.Bytes, error => _loop.Post(new ActionTask(() => OnSent(job, error))));
+        _writer.Write(destination, partition, batch.Bytes, error => _loop.Post(new ActionTask(() => OnSent(job, batch, error))));
     }
 
-    private void OnSent(Job job, ErrorCode error)
+    private void OnSent(Job job, DeadLetterBatch batch, ErrorCode error)
     {
-        if (error == ErrorCode.None)
+        if (error != ErrorCode.None)
         {
-            (job.WrittenCount, job.Batch, job.Failures) = (job.WrittenCount + job.Batch!.Value.Count, null, 0);
-            Continue(job);
+            // If the brokers' clocks disagree, that must not delay the letters.
+            job.OmitsTimestamps |= error == ErrorCode.InvalidTimestamp;
+            RetryLater(job, $"its leader responded with {error.ProtocolName()}"
+                + (error == ErrorCode.TopicAuthorizationFailed ? ". Allow the brokers' principal to write to it" : ""));
+            return;
         }
-        else if (error == ErrorCode.InvalidTimestamp && !job.OmitsTimestamps)
+
+        if (batch.OmittedOffsets.Count > 0)
         {
-            // The brokers' clocks disagree, which must not cost the letters.
-            Continue(new Job(job.Letters, job.Done) { OmitsTimestamps = true });
+            broker.Log.Warn("shares", $"the dead letters of {job.Letters.Source.Partition} at the offsets "
+                + $"{string.Join(", ", batch.OmittedOffsets.Take(10))} ({batch.OmittedOffsets.Count} in total) have no key and value, "
+                + $"because the records are deleted or corrupt, or exceed max.message.bytes of the topic '{job.Topic}'");
         }
-        else if (error.IsRetriable())
-        {
-            RetryLater(job);
-        }
-        else
-        {
-            Drop(job, $"its leader responded with {error.ProtocolName()}");
-        }
+
+        job.Batches.Advance();
+        job.WrittenCount += batch.Count;
+        job.Failures = 0;
+        Continue(job);
     }
 
-    private void RetryLater(Job job) =>
+    private void RetryLater(Job job, string problem)
+    {
+        if (job.Failures % FailuresPerReport == FirstReportedFailure)
+        {
+            broker.Log.Warn("shares", $"dead letters of {job.Letters.Source.Partition} are waiting, because share group "
+                + $"'{job.Letters.GroupId}' cannot write to the topic '{job.Topic}': {problem}");
+        }
+
         new LoopTimer(_loop, () => Continue(job)).Set(Math.Min(MaxBackoffMs, MinBackoffMs << Math.Min(job.Failures++, 10)));
+    }
 
     private void Drop(Job job, string problem)
     {
         var letters = job.Letters;
         broker.Log.Error("shares", $"records of {letters.Source.Partition} are archived without dead letters, because share group "
-            + $"'{letters.GroupId}' cannot use the topic '{letters.Settings.DeadLetterTopic}': {problem}");
+            + $"'{letters.GroupId}' cannot use the topic '{job.Topic}': {problem}");
         job.Done(job.WrittenCount);
     }
 
@@ -141,10 +159,10 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
 
         public DeadLetterBatches Batches { get; } = new(letters);
 
-        /// <summary>The batch that is being sent.</summary>
-        public (byte[] Bytes, int Count)? Batch { get; set; }
+        /// <summary>The group's dead-letter topic at the latest attempt, or null if it has none.</summary>
+        public string? Topic { get; set; } = letters.Settings.DeadLetterTopic;
 
-        public bool OmitsTimestamps { get; init; }
+        public bool OmitsTimestamps { get; set; }
 
         public long WrittenCount { get; set; }
 

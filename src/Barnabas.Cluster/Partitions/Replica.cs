@@ -52,6 +52,7 @@ public sealed class Replica
         _nodeId = nodeId;
         _state = state;
         _log.Config = state.Config;
+        Term = state.IsLeader ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset) : LeaderTerm.None;
         StartEpoch(state);
         _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
@@ -72,6 +73,9 @@ public sealed class Replica
 
     /// <summary>The partition's state in the metadata. Thread-safe.</summary>
     public ReplicaState State => Volatile.Read(ref _state);
+
+    /// <summary>The current or latest term of leadership. Any thread may read it after <see cref="State"/>.</summary>
+    public LeaderTerm Term { get; private set; }
 
     /// <summary>The reason that the replica is offline, or null. Thread-safe.</summary>
     public ReplicaFailure? Failure => Volatile.Read(ref _failure);
@@ -150,6 +154,11 @@ public sealed class Replica
         if (state.PartitionEpoch < before.PartitionEpoch)
         {
             state = before with { Config = state.Config };
+        }
+
+        if (state.IsLeader && (!before.IsLeader || state.LeaderEpoch > before.LeaderEpoch + 1))
+        {
+            Term = new LeaderTerm(state.LeaderEpoch, _log.LogEndOffset);
         }
 
         Volatile.Write(ref _state, state);

@@ -1,4 +1,6 @@
 using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
@@ -110,6 +112,21 @@ public sealed class ShareKeyTests
         Assert.Contains(Sample("lag", 1), (await http.GetStringAsync("metrics")).Split('\n'));
 
         static string Sample(string name, int value) => $"barnabas_share_{name}{{group=\"g\",topic=\"t\",partition=\"0\"}} {value}";
+    }
+
+    [Fact]
+    public async Task Start_offset_beyond_the_log_end_is_reported_until_a_fetch_discards_it()
+    {
+        await using var broker = await ConfiguredBroker.Start($"{OnePartition} offsets.topic.num.partitions=1");
+        var topic = broker.Create("t");
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.Broker.BootstrapServers });
+        await admin.ShareGroups.SetOffsetsAsync("g", new Dictionary<TopicPartition, long> { [new("t", 0)] = 10 });
+        var diagnosis = new ClusterDiagnosis(admin);
+        Assert.Contains("t-0 (offset 10, end 0)", Assert.Single(await diagnosis.CheckGroupsAsync(default)).Message);
+        using var member = new ShareSessionClient(broker.Broker.Port, "g", "a", topic);
+        member.Fetch(request => request.MaxWaitMs = 0);
+        var findings = -1;
+        await Polling.Until(() => findings == 0, async Task () => findings = (await diagnosis.CheckGroupsAsync(default)).Count);
     }
 
     // Creates the topic "t" with records, initializes the group "g" at offset 0, and returns a member.

@@ -207,6 +207,11 @@ internal sealed class ClusterDiagnosis(Admin admin)
             .ConfigureAwait(false));
         foreach (var group in groups)
         {
+            if (group.Kind == GroupKind.Share)
+            {
+                findings.AddRange(ShareGroupDiagnosis.CheckOffsets(group.Id, allLags[group.Id].Value ?? []));
+            }
+
             var lags = (allLags[group.Id].Value ?? []).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
             if (group.Members.Count == 0 && lags.Count > 0)
             {

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Barnabas.Base;
 using Barnabas.Cluster.Shares.State;
 
 namespace Barnabas.Cluster.Shares.Delivery;
@@ -24,7 +25,7 @@ internal sealed class InFlightRecords
             }
 
             var isKept = InFlightRange.IsFinished(state) || state == DeliveryState.Archiving;
-            _ranges.Add(new InFlightRange(first, last, isKept ? state : DeliveryState.Available, count)
+            _ranges.Add(new InFlightRange(first, last, isKept ? state : DeliveryState.Available, Math.Max(count, (short)0))
             {
                 FirstDeliverySize = (int)Math.Min(last - first + 1, int.MaxValue),
 
@@ -61,21 +62,22 @@ internal sealed class InFlightRecords
 
     /// <summary>
     /// Finds the first records at or above an offset that can be acquired. Records above the end offset form an open range, and qualify
-    /// only while fewer than <paramref name="maxInFlight"/> offsets are in flight.
+    /// only while fewer than <paramref name="maxLocks"/> offsets are in flight. No range qualifies that begins
+    /// <paramref name="maxInFlight"/> or more offsets after the start offset.
     /// </summary>
-    public bool TryFindAvailable(long offset, int maxInFlight, out InFlightRange found)
+    public bool TryFindAvailable(long offset, int maxLocks, int maxInFlight, out InFlightRange found)
     {
         foreach (ref readonly var range in Ranges[FindIndex(offset)..])
         {
             if (range.CanBeAcquired)
             {
                 found = range with { FirstOffset = Math.Max(offset, range.FirstOffset) };
-                return true;
+                return found.FirstOffset - StartOffset < maxInFlight;
             }
         }
 
         found = new InFlightRange(EndOffset, long.MaxValue - 1, DeliveryState.Available, 0);
-        return EndOffset - StartOffset < maxInFlight;
+        return EndOffset - StartOffset < Math.Min(maxLocks, maxInFlight);
     }
 
     /// <summary>Locks a part of a range that <see cref="TryFindAvailable"/> returned.</summary>
@@ -91,6 +93,7 @@ internal sealed class InFlightRecords
         }
 
         ref var range = ref Isolate(firstOffset, lastOffset)[0];
+        Check.That(range is { CanBeAcquired: true, Owner: null } && range.LastOffset == lastOffset);
         (range.State, range.Owner, range.DueUs) = (DeliveryState.Acquired, owner, dueUs);
         range.FirstDeliverySize = range.DeliveryCount == 0 ? (int)Math.Min(range.Count, int.MaxValue) : range.FirstDeliverySize;
         range.DeliveryCount = (short)Math.Min(range.DeliveryCount + 1, short.MaxValue);
@@ -101,6 +104,7 @@ internal sealed class InFlightRecords
     /// </summary>
     public Span<InFlightRange> Isolate(long firstOffset, long lastOffset)
     {
+        Check.That(StartOffset <= firstOffset && firstOffset <= lastOffset && (firstOffset == EndOffset || lastOffset < EndOffset));
         if (firstOffset == EndOffset)
         {
             _ranges.Add(new InFlightRange(firstOffset, lastOffset, DeliveryState.Available, 0));
@@ -115,6 +119,7 @@ internal sealed class InFlightRecords
     /// <summary>Forgets the records below the log start offset, in whatever state they are.</summary>
     public void MoveStart(long offset)
     {
+        Check.That(offset > StartOffset);
         _ranges.RemoveRange(0, SplitAt(offset));
         StartOffset = offset;
         Compact();
@@ -140,8 +145,10 @@ internal sealed class InFlightRecords
         var changes = new List<StoredRange>();
         foreach (ref var range in Ranges)
         {
+            Check.That(range.Phase != ChangePhase.Writing);
             if (range.Phase == ChangePhase.Queued)
             {
+                Check.That(!InFlightRange.IsFinished(range.State) && range.NextState != DeliveryState.Acquired);
                 range.Phase = ChangePhase.Writing;
                 StoredRanges.Append(changes, new StoredRange(range.FirstOffset, range.LastOffset, range.NextState, range.DeliveryCount));
             }
@@ -203,8 +210,13 @@ internal sealed class InFlightRecords
     {
         var ranges = Ranges;
         var kept = 0;
+        var nextOffset = StartOffset;
         foreach (ref readonly var range in ranges)
         {
+            // The ranges are ordered and adjacent, so the start offset can only grow. Only an acquired record has a holder.
+            Check.That(range.FirstOffset == nextOffset && range.LastOffset >= range.FirstOffset);
+            Check.That((range.State == DeliveryState.Acquired) == (range.Owner is not null));
+            nextOffset = range.LastOffset + 1;
             if (kept == 0 && InFlightRange.IsFinished(range.State))
             {
                 StartOffset = range.LastOffset + 1;

@@ -1,3 +1,4 @@
+using System.Text;
 using Barnabas.Base;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups.Share;
@@ -14,10 +15,14 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
 {
     private const short DeadLetterLevel = 2;
 
+    // The size of a stored range, an upper bound for the rest of a state batch, and the smallest segment of the state topic.
+    private const int RangeBytes = 20, StateOverheadBytes = 256, MaxStateBytes = 1 << 20;
+
     private readonly Dictionary<string, ShareSession> _sessions = new(StringComparer.Ordinal);
     private readonly Dictionary<(Uuid TopicId, int Partition), SharePartition> _partitions = [];
     private MetadataImage? _image;
     private ShareGroupSettings _settings = null!;
+    private int _maxInFlight;
 
     public string Id => id;
 
@@ -32,17 +37,21 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
     {
         get
         {
-            var image = shard.Dependencies.Image();
-            if (!ReferenceEquals(image, _image))
-            {
-                (_image, _settings) = (image, ShareGroupSettings.From(image, shard.Dependencies.Config, id));
-                if (image.Features.GetLevel(SupportedFeatures.ShareVersion) < DeadLetterLevel)
-                {
-                    _settings = _settings with { DeadLetterTopic = null };
-                }
-            }
-
+            Refresh();
             return _settings;
+        }
+    }
+
+    /// <summary>
+    /// The number of offsets from the start offset beyond which not even the rest of a batch is acquired. Each offset may get its own
+    /// state, and a snapshot of all states must fit in one record.
+    /// </summary>
+    public int MaxInFlight
+    {
+        get
+        {
+            Refresh();
+            return _maxInFlight;
         }
     }
 
@@ -82,6 +91,25 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
     {
         _partitions.Remove((partition.Key.TopicId, partition.Key.Partition));
         RemoveIfEmpty();
+    }
+
+    private void Refresh()
+    {
+        var image = shard.Dependencies.Image();
+        if (ReferenceEquals(image, _image))
+        {
+            return;
+        }
+
+        _image = image;
+        _settings = ShareGroupSettings.From(image, shard.Dependencies.Config, id);
+        if (image.Features.GetLevel(SupportedFeatures.ShareVersion) < DeadLetterLevel)
+        {
+            _settings = _settings with { DeadLetterTopic = null };
+        }
+
+        var stateBytes = Math.Min(MaxStateBytes, shard.Dependencies.GetMaxStateBytes(image));
+        _maxInFlight = Math.Max(1, (stateBytes - StateOverheadBytes - Encoding.UTF8.GetByteCount(id)) / RangeBytes);
     }
 
     private void RemoveIfEmpty()

@@ -24,14 +24,15 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     /// <inheritdoc cref="SharePartition.GetAvailableBytes"/>
     public long GetAvailableBytes(InFlightRecords records)
     {
-        var (view, settings, limit) = (partition.Replica.View, group.Settings, Limit);
+        var (view, limit) = (partition.Replica.View, Limit);
         if (_isLoading || !group.Shard.Dependencies.HasValidSession())
         {
             return 0;
         }
 
         return view.LogStartOffset > records.StartOffset ? int.MaxValue
-            : records.TryFindAvailable(0, settings.MaxRecordLocks, out var range) && range.FirstOffset < view.GetOffset(limit)
+            : records.TryFindAvailable(0, group.Settings.MaxRecordLocks, group.MaxInFlight, out var range)
+                && range.FirstOffset < view.GetOffset(limit)
                 ? Math.Max(1, view.GetAvailableBytes(range.FirstOffset, limit))
                 : 0;
     }
@@ -60,6 +61,10 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
             partition.Replica.ReadFailed(e, view);
             error = ErrorCode.KafkaStorageError;
         }
+        catch (MalformedException)
+        {
+            error = ErrorCode.CorruptMessage;
+        }
         finally
         {
             reader.End();
@@ -73,9 +78,9 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
         InFlightRecords records, (ShareSession Member, long DueUs) holder, long stopOffset, ref FetchBudget budget,
         ref Acquisition? acquisition)
     {
-        var (reader, settings) = (group.Shard.Reader, group.Settings);
+        var (reader, settings, maxInFlight) = (group.Shard.Reader, group.Settings, group.MaxInFlight);
         var (offset, isNarrowed) = (0L, false);
-        while (budget.Records > 0 && records.TryFindAvailable(offset, settings.MaxRecordLocks, out var range)
+        while (budget.Records > 0 && records.TryFindAvailable(offset, settings.MaxRecordLocks, maxInFlight, out var range)
             && range.FirstOffset < stopOffset)
         {
             var (first, last) = (range.FirstOffset, Math.Min(range.LastOffset, stopOffset - 1));
@@ -111,7 +116,7 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
                 break;
             }
 
-            last = Math.Min(last, reader.LastOffset);
+            last = Math.Min(Math.Min(last, reader.LastOffset), records.StartOffset + maxInFlight - 1);
             if (budget.IsExact)
             {
                 var windowEnd = first == records.EndOffset ? records.StartOffset + settings.MaxRecordLocks : long.MaxValue;

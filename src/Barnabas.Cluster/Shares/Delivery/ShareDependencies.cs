@@ -23,6 +23,9 @@ public sealed record ShareDependencies
     /// <summary>The defaults and bounds of the group settings.</summary>
     public required ShareGroupConfig Config { get; init; }
 
+    /// <summary>Returns the maximum size of a batch in the state topic.</summary>
+    public required Func<MetadataImage, int> GetMaxStateBytes { get; init; }
+
     public required ShareSessionSlots SessionSlots { get; init; }
 
     public required ShareStateSender SendState { get; init; }

@@ -70,16 +70,16 @@ internal sealed class SharePartition
     /// <summary>Installs the loaded state.</summary>
     /// <param name="state">The stored state.</param>
     /// <param name="startOffset">Its start offset, or the one that the reset policy has selected.</param>
-    /// <param name="mustStoreStart">Whether another leader would select a later offset, and thereby skip records that were delivered but
-    /// not acknowledged. The start offset is then stored before the first delivery.</param>
+    /// <param name="mustStoreStart">Whether another load would select a later offset, and thereby skip records. The start offset is then
+    /// stored immediately, and nothing is delivered before that.</param>
     public void OnLoaded(ShareStateResult state, long startOffset, bool mustStoreStart)
     {
         (_stateEpoch, _mustStoreStart) = (state.StateEpoch, mustStoreStart);
         _records = new InFlightRecords(startOffset, state.Ranges, _group.Settings.DeliveryCountLimit);
 
         // The stored count, from which tools compute the lag, misses records whose write seemed to fail but was stored.
-        _hasChanges = state.Ranges.Count > 0
-            && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount;
+        _hasChanges = mustStoreStart || (state.Ranges.Count > 0
+            && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount);
         WriteDeadLetters();
         Waiters.Notify();
         Advance();
@@ -110,6 +110,7 @@ internal sealed class SharePartition
     /// <summary>Drops the state in memory and fails the waiting requests. A write that is under way still reports its result.</summary>
     public void Close(ShareError error)
     {
+        Check.That(Failure is null);
         (Failure, _records) = (error, null);
         Loop.Timers.Cancel(_timer);
         _writeRetry.Cancel();
@@ -119,7 +120,7 @@ internal sealed class SharePartition
     }
 
     /// <summary>Returns roughly how many bytes a fetch could read now; at least 1 if it could make any progress.</summary>
-    public long GetAvailableBytes() => _records is null ? 0 : _acquirer.GetAvailableBytes(_records);
+    public long GetAvailableBytes() => _records is null || _mustStoreStart ? 0 : _acquirer.GetAvailableBytes(_records);
 
     /// <summary>Locks available records for a member. Returns null, possibly with an error, if there are none.</summary>
     public Acquisition? Acquire(ShareSession member, ref FetchBudget budget, out ErrorCode error)
@@ -127,13 +128,6 @@ internal sealed class SharePartition
         error = ErrorCode.None;
         if (GetAvailableBytes() == 0)
         {
-            return null;
-        }
-
-        if (_mustStoreStart)
-        {
-            _hasChanges |= !_isWriting;
-            Advance();
             return null;
         }
 
@@ -231,6 +225,7 @@ internal sealed class SharePartition
 
     private void Apply(ref InFlightRange range, AcknowledgeType type, ShareGroupSettings settings)
     {
+        Check.That(range.IsLocked);
         switch (type)
         {
             case AcknowledgeType.Accept:
@@ -298,7 +293,8 @@ internal sealed class SharePartition
             Write(_records!);
         }
 
-        if (_group.Sessions.Count == 0 && !_hasChanges && !_isWriting && !_isWritingDeadLetters)
+        // A load is completed even without a session, because it may have to store the start offset of the group's first fetch.
+        if (_group.Sessions.Count == 0 && _records is not null && !_hasChanges && !_isWriting && !_isWritingDeadLetters)
         {
             Close(new ShareError(ErrorCode.NotLeaderOrFollower));
         }
@@ -343,6 +339,7 @@ internal sealed class SharePartition
     // As in Kafka, the start offset is the one from before these changes.
     private void Write(InFlightRecords records)
     {
+        Check.That(!_isWriting && _writing.Count == 0);
         (_hasChanges, _isWriting, _queued, _writing) = (false, true, _writing, _queued);
         var request = new ShareStateRequest(ApiKey.WriteShareGroupState, Key)
         {

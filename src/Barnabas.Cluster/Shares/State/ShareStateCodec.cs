@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -55,6 +56,11 @@ public sealed class ShareStateCodec : RecordCodec<ShareStateRecord>
 
         var body = new ByteReader(record.Value.Span);
         var version = body.ReadInt16();
+        if (version != Version)
+        {
+            throw new MalformedException($"the state of share partition {key} has the unknown version {version}");
+        }
+
         var bytes = body.ReadSpan(body.Remaining);
         var state = isUpdate
             ? FromUpdate(MessageCodec.Decode<ShareUpdateValue>(bytes, version))

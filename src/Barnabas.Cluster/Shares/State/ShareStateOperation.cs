@@ -99,6 +99,7 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
     {
         var isDelayed = request.StartOffset != -1 && request.StartOffset < state.StartOffset;
         var startOffset = isDelayed || request.StartOffset == -1 ? state.StartOffset : request.StartOffset;
+        Check.That(startOffset >= state.StartOffset);
         return state with
         {
             StartOffset = startOffset,

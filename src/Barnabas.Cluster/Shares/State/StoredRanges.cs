@@ -1,3 +1,5 @@
+using Barnabas.Base;
+
 namespace Barnabas.Cluster.Shares.State;
 
 /// <summary>Merges the stored ranges of a share partition with an update. Stateless.</summary>
@@ -45,6 +47,7 @@ public static class StoredRanges
     /// <summary>Adds a range after the last one, and joins the two if they are adjacent and have the same state.</summary>
     public static void Append(List<StoredRange> ranges, StoredRange range)
     {
+        Check.That(range.FirstOffset <= range.LastOffset && (ranges.Count == 0 || ranges[^1].LastOffset < range.FirstOffset));
         if (ranges is [.., var last] && last.LastOffset + 1 == range.FirstOffset && last.State == range.State
             && last.DeliveryCount == range.DeliveryCount)
         {

@@ -33,7 +33,7 @@ internal sealed class ShareFixture : IDisposable
     /// <summary>Creates a topic with one batch of this many records, and initializes the group's state.</summary>
     public ShareFixture(int records = 4, long startOffset = 0, ShareCoordinatorConfig? config = null, int maxSessions = 100)
     {
-        Topic = Logs.Add("t", "cleanup.policy=compact,delete", "retention.ms=-1");
+        Topic = Logs.Add("t", "cleanup.policy=compact,delete", "retention.ms=-1", "max.message.bytes=4000000");
         StateLog = Logs.Add("state", "cleanup.policy=delete");
         Key = new SharePartitionKey(Group, Topic.TopicId, 0);
         Publish(Records.Topic("t", Topic.TopicId), Records.Partition(Topic.TopicId, 0));
@@ -68,6 +68,8 @@ internal sealed class ShareFixture : IDisposable
 
     /// <summary>The dead-letter writes that the test has yet to complete.</summary>
     public Queue<(DeadLetters Letters, Action<long> Done)> Letters { get; } = [];
+
+    public List<string> Reports { get; } = [];
 
     public bool HasValidSession { get; set; } = true;
 
@@ -151,10 +153,13 @@ internal sealed class ShareFixture : IDisposable
             Changes = ([(Key.TopicId, 0)], []),
         });
 
-    public TestCall Acknowledge(string member, long firstOffset, long lastOffset, AcknowledgeType type)
+    public TestCall Acknowledge(string member, long firstOffset, long lastOffset, AcknowledgeType type) =>
+        Acknowledge(member, [new AcknowledgedRange(firstOffset, lastOffset, type)]);
+
+    public TestCall Acknowledge(string member, List<AcknowledgedRange> ranges)
     {
         var call = new TestCall(Shard, member, NextEpoch(member));
-        call.GetPart(Key.TopicId, 0).Acknowledgements = [new AcknowledgedRange(firstOffset, lastOffset, type)];
+        call.GetPart(Key.TopicId, 0).Acknowledgements = ranges;
         return Run(call);
     }
 
@@ -182,6 +187,7 @@ internal sealed class ShareFixture : IDisposable
         Replicas = Logs.Table,
         Image = () => _image,
         Config = new ShareGroupConfig(),
+        GetMaxStateBytes = _ => StateLog.State.Config.MaxMessageBytes,
         SessionSlots = new ShareSessionSlots(maxSessions),
         SendState = (request, done) =>
         {
@@ -198,7 +204,7 @@ internal sealed class ShareFixture : IDisposable
         RunInBackground = new Loop("background", Host, Host).Post,
         LoadIntoPageCache = Barnabas.Broker.Handlers.Fetching.ColdReads.LoadIntoPageCache,
         HasValidSession = () => HasValidSession,
-        Report = _ => { },
+        Report = Reports.Add,
     };
 
     /// <summary>A request whose response is kept as text.</summary>

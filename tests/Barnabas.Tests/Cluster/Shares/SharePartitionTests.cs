@@ -294,7 +294,7 @@ public sealed class SharePartitionTests : IDisposable
     {
         using var share = new ShareFixture(startOffset: -1);
         var waiting = share.Fetch("a");
-        Assert.Equal("-1: ", share.Stored);
+        Assert.Equal("4: ", share.Stored);
         share.Append(2);
         Assert.Equal("4-5#1", waiting.Result);
         share.ChangeLeader(share.Topic, isLeader: true);

@@ -1,0 +1,133 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares.State;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Tests.Cluster.Shares;
+
+/// <summary>The start offset of a share partition, and stored state that does not match the log or cannot be stored.</summary>
+public sealed class ShareLoadingTests
+{
+    [Theory]
+    [InlineData("latest", false), InlineData("latest", true), InlineData("by_duration:PT0S", false)]
+    public void Start_offset_of_a_fetch_without_records_outlasts_its_session(string reset, bool endsDuringLoad)
+    {
+        using var share = new ShareFixture(startOffset: -1);
+        share.Configure("share.auto.offset.reset", reset);
+        share.Host.Advance(60_000);
+        share.HoldsRequests = endsDuringLoad;
+        share.Fetch("a", maxWaitMs: 0);
+        share.Disconnect("a");
+        share.Append(1);
+        if (endsDuringLoad)
+        {
+            share.Resume();
+        }
+
+        Assert.Equal("4: ", share.Stored);
+        Assert.Equal("4-4#1", share.Fetch("a").Result);
+    }
+
+    [Fact]
+    public void Load_without_a_session_ends_when_the_coordinator_is_unavailable()
+    {
+        using var share = new ShareFixture { HoldsRequests = true };
+        share.Fetch("a");
+        share.Disconnect("a");
+        share.FailHeld();
+        Assert.Null(share.Shard.Find(ShareFixture.Group));
+    }
+
+    // The log has four records at the election. The earlier leader had more.
+    [Theory]
+    [InlineData(10, 10, 0, "4-4#1"), InlineData(10, 10, 15, "4-19#1"), InlineData(0, 2, 15, "0-1#1 4-19#1")]
+    public void State_of_lost_records_is_discarded_even_if_the_log_has_grown_again(int start, int finished, int appended, string expected)
+    {
+        using var share = new ShareFixture();
+        Store(share, start, new StoredRange(finished, 10, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(appended + 1);
+        Assert.Equal(expected, share.Fetch("a").Result);
+        Assert.Contains("beyond offset 4", Assert.Single(share.Reports));
+
+        share.ChangeLeader(share.Topic, isLeader: true);
+        Assert.Equal(expected, share.Fetch("a").Result);
+        Assert.Single(share.Reports);
+    }
+
+    [Fact]
+    public void State_is_kept_over_an_epoch_change_of_the_same_leader_and_after_a_seek()
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Fetch("a");
+        share.ChangeLeader(share.Topic, isLeader: true, epochs: 1);
+        share.Append(4);
+        share.Fetch("a");
+        share.Acknowledge("a", 0, 6, AcknowledgeType.Accept);
+        share.Disconnect("a");
+        Assert.Equal("7-7#2", share.Fetch("a").Result);
+
+        share.Disconnect("a");
+        share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 2, startOffset: 6));
+        Assert.Equal("6-7#1", share.Fetch("a").Result);
+        Assert.Empty(share.Reports);
+    }
+
+    [Fact]
+    public void Impossible_stored_ranges_do_not_stop_the_delivery()
+    {
+        using var share = new ShareFixture();
+        Store(share, 0, new(-5, 0, (DeliveryState)9, -3), new(3, 2, DeliveryState.Archived, 1), new(1, 1, DeliveryState.Acquired, 1),
+            new(3, long.MaxValue, DeliveryState.Acknowledged, 1));
+        Assert.Equal("0-0#1 1-1#2 2-2#1", share.Fetch("a").Result);
+    }
+
+    [Fact]
+    public void Stored_state_of_an_unknown_version_fails_only_the_load()
+    {
+        var codec = new ShareStateCodec();
+        using var bytes = new ByteWriter();
+        using var batch = new RecordBatchBuilder(bytes);
+        batch.Begin(new BatchOptions());
+        codec.Write(new(new("g", new Uuid(1, 1), 0), new ShareState(1, 0, 0, 0, [])), nowMs: 0, batch);
+        batch.End();
+        var stored = bytes.Written.ToArray();
+        Assert.Throws<MalformedException>(() =>
+        {
+            RecordBatchHeader.TryRead(stored, out var header);
+            new RecordReader(stored, header).TryRead(out var record);
+            stored.AsSpan().Overlaps(record.Value.Span, out var valueAt);
+            stored[valueAt] = 1;
+            codec.Read(record, header);
+        });
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Huge_batch_is_acquired_in_parts_whose_state_can_be_stored()
+    {
+        const int Count = 60_000;
+        using var share = new ShareFixture(records: Count, config: new ShareCoordinatorConfig(UpdatesPerSnapshot: 0));
+        for (var first = 0; first < Count;)
+        {
+            var acquired = share.Fetch("a").Result!.Split('-', '#').Select(int.Parse).ToArray();
+            Assert.Equal((first, 1), (acquired[0], acquired[2]));
+            var alternating = Enumerable.Range(first, acquired[1] - first + 1)
+                .Select(offset => new AcknowledgedRange(offset, offset, offset % 2 == 0 ? AcknowledgeType.Accept : AcknowledgeType.Reject));
+            Assert.Equal("", share.Acknowledge("a", [.. alternating]).Result);
+            first = acquired[1] + 1;
+        }
+
+        Assert.Equal(0, share.Lag);
+    }
+
+    private static void Store(ShareFixture share, long startOffset, params StoredRange[] ranges) =>
+        Assert.Equal(ErrorCode.None, share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+        {
+            StateEpoch = 1, StartOffset = startOffset, DeliveryCompleteCount = 0, Ranges = ranges,
+        }).Error);
+}
