@@ -12,8 +12,8 @@ public sealed class ScheduleAdmin
     internal ScheduleAdmin(AdminCalls calls) => _calls = calls;
 
     /// <summary>
-    /// Creates a schedule topic with the partition count and the replication factor of its target. A missing target is created with the
-    /// broker's defaults, and a missing check topic is created like the target.
+    /// Creates a schedule topic with the partition count, the replication factor and the durability settings of its target. A missing
+    /// target is created with the broker's defaults, and a missing check topic is created like the target.
     /// </summary>
     /// <remarks>The call can be repeated. An existing schedule topic gets the settings that are not null, and keeps its records. An empty
     /// ordinary topic becomes a schedule topic.</remarks>
@@ -74,6 +74,18 @@ public sealed class ScheduleAdmin
         {
             yield return record;
         }
+    }
+
+    /// <summary>Describes how an existing schedule topic differs from its target, with the remedies.</summary>
+    internal async Task<List<string>> CompareWithTargetAsync(ScheduleTopic topic, CancellationToken cancellationToken)
+    {
+        var topics = new TopicAdmin(_calls);
+        var schedule = await topics.DescribeAsync(topic.Name, cancellationToken).ConfigureAwait(false);
+        var target = await topics.DescribeAsync(topic.Target, cancellationToken).ConfigureAwait(false);
+        var scheduleConfig = await FindConfigAsync(topic.Name, cancellationToken).ConfigureAwait(false);
+        var targetConfig = await FindConfigAsync(topic.Target, cancellationToken).ConfigureAwait(false);
+        return [.. TargetComparison.CompareDurability(schedule, scheduleConfig, target, targetConfig)
+            .Prepend(TargetComparison.ComparePartitions(schedule, target)).OfType<string>()];
     }
 
     /// <summary>Reads the configuration of a topic. An error for the topic is returned, not thrown.</summary>

@@ -17,6 +17,9 @@ public sealed class ScheduleState : IDisposable
     /// </summary>
     public const int MaxDecompressedBytes = 256 << 20;
 
+    /// <summary>The number of records that a leader parks in a partition even if its memory is short.</summary>
+    public const int GuaranteedParkedCount = 256;
+
     private readonly long _nameSeed;
     private readonly List<long> _matches = [];
     private readonly ScheduleFloor _floor;
@@ -95,7 +98,8 @@ public sealed class ScheduleState : IDisposable
     /// <exception cref="MalformedException">The batch cannot be parsed. The state is unusable afterwards.</exception>
     public void Apply(ReadOnlySpan<byte> batch)
     {
-        if (!RecordBatchHeader.TryRead(batch, out var header) || header.SizeBytes != batch.Length)
+        if (!RecordBatchHeader.TryRead(batch, out var header) || header.SizeBytes != batch.Length
+            || header.RecordCount > header.LastOffsetDelta + 1L || header.NextOffset < header.BaseOffset)
         {
             throw new MalformedException($"the batch at offset {NextOffset} has an invalid header");
         }
@@ -118,6 +122,7 @@ public sealed class ScheduleState : IDisposable
         }
 
         NextOffset = Math.Max(NextOffset, header.NextOffset);
+        Check.That(ParkedCount >= 0 && ParkedCount <= Held.Count && Transactions.Entries.Count <= Transactions.Count);
     }
 
     public void Dispose()

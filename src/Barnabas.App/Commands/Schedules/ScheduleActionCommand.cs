@@ -11,7 +11,7 @@ using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Schedules;
 
-/// <summary><c>barnabas schedule cancel</c>, <c>commit</c> and <c>rollback</c>: write an action for a name. Stateless.</summary>
+/// <summary><c>barnabas schedule cancel</c>, <c>commit</c> and <c>rollback</c>: write actions for records. Stateless.</summary>
 internal static class ScheduleActionCommand
 {
     /// <summary>The most records that a plan shows. Any number of records can share a name.</summary>
@@ -21,13 +21,28 @@ internal static class ScheduleActionCommand
     public static Command Create(string action, string description)
     {
         var topic = new Argument<string>("topic") { Description = "The schedule topic" }.CompleteScheduleTopics();
-        var id = new Argument<string>("id")
+        var isVerdict = action != ScheduleHeaders.Cancel;
+        var id = new Argument<string?>("id")
         {
             Description = $"The name of the records: their {ScheduleHeaders.Id} header, or else their key",
+            Arity = isVerdict ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
         };
+        var parked = new Option<bool>("--parked") { Description = "All parked records, instead of the records that have a name" };
         var execute = AdminCommand.CreateExecuteOption();
-        return AdminCommand.Create(action, description, [topic, id, execute], async (admin, parsed, token) =>
+        Symbol[] symbols = isVerdict ? [topic, id, parked, execute] : [topic, id, execute];
+        return AdminCommand.Create(action, description, symbols, async (admin, parsed, token) =>
         {
+            if (isVerdict && parsed.GetValue(parked) == (parsed.GetValue(id) is not null))
+            {
+                throw new ArgumentException("specify either the ID of a record, or --parked for all parked records");
+            }
+
+            if (parsed.GetValue(id) is null)
+            {
+                await ResolveParkedAsync(admin, parsed, parsed.GetValue(topic)!, action, execute, token).ConfigureAwait(false);
+                return;
+            }
+
             var name = parsed.GetValue(id) is { Length: > 0 } text ? text
                 : throw new ArgumentException($"the ID is empty; specify the {ScheduleHeaders.Id} header or the key of a record");
             var schedule = await ScheduleLookup.FindAsync(admin, parsed.GetValue(topic)!, token).ConfigureAwait(false);
@@ -35,7 +50,9 @@ internal static class ScheduleActionCommand
             var isConfirmed = await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false);
             if (isConfirmed)
             {
-                await WriteAsync(parsed, schedule, action, name, token).ConfigureAwait(false);
+                await WriteAsync(
+                    parsed, action, producer => ScheduleActions.WriteToAllPartitionsAsync(producer, schedule, action, name, token), token)
+                    .ConfigureAwait(false);
                 Console.Error.WriteLine($"{action} written to {schedule.Name}; it matched {RecordSender.FormatCount(matches)}");
             }
             else if (matches > MaxPlanRows)
@@ -50,6 +67,34 @@ internal static class ScheduleActionCommand
                     : $"{schedule.Name} has no record named '{name}'; it may have been released or dropped already");
             }
         }, ClientKinds.Producer);
+    }
+
+    private static async Task ResolveParkedAsync(
+        Admin admin, ParseResult parsed, string topic, string action, Option<bool> execute, CancellationToken token)
+    {
+        await ScheduleLookup.FindAsync(admin, topic, token).ConfigureAwait(false);
+        var plan = await ParkedRecordPlan.CreateAsync(admin, topic, MaxPlanRows, token).ConfigureAwait(false);
+        if (plan.UnansweredCount > 0)
+        {
+            ErrorOutput.Report($"the {action} includes {RecordSender.FormatCount(plan.UnansweredCount)} whose checks got no outcome");
+        }
+
+        if (plan.SkippedCount > 0)
+        {
+            ErrorOutput.Report($"the {action} omits {RecordSender.FormatCount(plan.SkippedCount)} with the name of a held record, which it "
+                + "would reach too; repeat the command when the held records have an outcome");
+        }
+
+        if (await AdminCommand.ConfirmAsync(admin, parsed, plan.Table, execute, token).ConfigureAwait(false))
+        {
+            await WriteAsync(parsed, action, producer => ScheduleActions.WriteAsync(producer, topic, action, plan.Names, token), token)
+                .ConfigureAwait(false);
+            Console.Error.WriteLine($"{action} written to {topic}; it matched {RecordSender.FormatCount(plan.Count)}");
+        }
+        else if (plan.Count > MaxPlanRows)
+        {
+            Console.Error.WriteLine($"The plan shows {MaxPlanRows} of {plan.Count} records.");
+        }
     }
 
     private static async Task<(Table Plan, long Matches, long Waiting)> PlanAsync(
@@ -73,7 +118,7 @@ internal static class ScheduleActionCommand
     }
 
     private static async Task WriteAsync(
-        ParseResult parsed, TopicInfo topic, string action, string name, CancellationToken cancellationToken)
+        ParseResult parsed, string action, Func<Producer<byte[]?, byte[]?>, Task> write, CancellationToken cancellationToken)
     {
         var defaults = new ProducerOptions { MaxBlockMs = ConnectionOptions.Shared.GetSettings(parsed).DefaultConnectTimeoutMs };
         var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
@@ -85,7 +130,7 @@ internal static class ScheduleActionCommand
         await using var _ = producer.ConfigureAwait(false);
         try
         {
-            await ScheduleActions.WriteToAllPartitionsAsync(producer, topic, action, name, cancellationToken).ConfigureAwait(false);
+            await write(producer).ConfigureAwait(false);
         }
         catch (BarnabasException exception) when (exception.IsRetriable)
         {

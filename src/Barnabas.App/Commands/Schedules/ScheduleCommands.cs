@@ -59,6 +59,10 @@ internal static class ScheduleCommands
             Console.Error.WriteLine(created.Contains(schedule.Name)
                 ? $"schedule topic {schedule.Name} created; it releases records to {schedule.Target}"
                 : $"topic {schedule.Name} already exists; its schedule settings are applied, and it releases records to {schedule.Target}");
+            if (!created.Contains(schedule.Name))
+            {
+                (await admin.Schedules.CompareWithTargetAsync(schedule, token).ConfigureAwait(false)).ForEach(text => ErrorOutput.Report(text));
+            }
         });
     }
 

@@ -34,12 +34,17 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         var mirrored = await new Mirroring.MirrorAdmin(admin).FindTopicsAsync(schedules.ConvertAll(each => each.Item1), cancellationToken)
             .ConfigureAwait(false);
         schedules.RemoveAll(each => mirrored.Exists(topic => topic.Info == each.Item1 && topic.Settings.IsReadOnly));
+        var configsByTopic = configs.ToDictionary(config => config.Topic);
         await ReadBacklogsAsync(schedules).ConfigureAwait(false);
         foreach (var (topic, config) in schedules)
         {
             if (config.Settings is { } settings)
             {
                 await CheckAsync(topic, settings).ConfigureAwait(false);
+                if (topics.TryGetValue(settings.Target, out var target) && configsByTopic.TryGetValue(target.Name, out var targetConfig))
+                {
+                    Compare(topic, config, target, targetConfig);
+                }
             }
             else if (GetBacklogs(topic).Any(backlog => backlog != new ScheduleBacklog(null, null, 0)))
             {
@@ -108,6 +113,28 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         }
     }
 
+    private void Compare(TopicInfo topic, ScheduleTopicConfig config, TopicInfo target, ScheduleTopicConfig targetConfig)
+    {
+        // A target with too few partitions is reported as the cause of blocked releases.
+        if (topic.Partitions.Count < target.Partitions.Count)
+        {
+            _findings.Add(new(About, TargetComparison.ComparePartitions(topic, target)!));
+        }
+
+        var weaknesses = TargetComparison.CompareDurability(topic, config, target, targetConfig);
+        _findings.AddRange(weaknesses.Select(text => new Finding(About, text)));
+    }
+
+    /// <summary>Returns the reason why the state of a partition holds back its overdue records, or null.</summary>
+    private string? ExplainBacklog(TopicInfo topic, int partition) => _backlogs.GetValueOrDefault(new(topic.Name, partition)) switch
+    {
+        { FirstDueMs: var dueMs } when !(_nowMs - dueMs > ToleranceMs) => null,
+        { AwaitsMarker: true } => "an open transaction has an action for the first record: end it, or wait for its timeout",
+        { Parked: >= ScheduleState.GuaranteedParkedCount } => "the leader may lack the memory to park more records that the target "
+            + "rejects: repair the target, and resolve the parked records",
+        _ => null,
+    };
+
     private async Task CheckAsync(TopicInfo topic, ScheduleSettings settings)
     {
         var foreign = await FindForeignLeadersAsync(topic).ConfigureAwait(false);
@@ -115,7 +142,7 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         AddDelays(topic, "releases", backlog => backlog.FirstDueMs, partition => foreign.Contains(partition.Leader!.Value)
             ? $"their leader, broker {partition.Leader}, is Apache Kafka or an older Barnabas: move the leadership to a current Barnabas "
                 + "broker with 'barnabas cluster reassign'"
-            : explainTarget(partition.Partition));
+            : explainTarget(partition.Partition) ?? ExplainBacklog(topic, partition.Partition));
         if (settings.CheckTopic is { } checkTopic)
         {
             var explainCheck = await InspectDestinationAsync(topic, checkTopic, isTarget: false).ConfigureAwait(false);
@@ -132,7 +159,7 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         {
             _findings.Add(new(About, $"{topic.Name} has {parked} parked record{(parked == 1 ? "" : "s")}, for which no check got an "
                 + $"outcome or which the target rejects: list them with 'barnabas schedule list {topic.Name} --state parked', and resolve "
-                + "each with 'barnabas schedule commit' or 'barnabas schedule rollback'"));
+                + "them with 'barnabas schedule commit' or 'barnabas schedule rollback', by name or all with --parked"));
         }
     }
 

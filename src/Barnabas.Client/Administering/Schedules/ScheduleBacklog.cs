@@ -6,6 +6,9 @@ namespace Barnabas.Client.Administering.Schedules;
 /// <param name="Parked">The number of parked records.</param>
 internal sealed record ScheduleBacklog(long? FirstDueMs, long? FirstCheckMs, int Parked)
 {
+    /// <summary>Whether the first waiting record has the name of an action in an open transaction.</summary>
+    public bool AwaitsMarker { get; init; }
+
     /// <summary>Replays a partition.</summary>
     public static async Task<ScheduleBacklog> ReadAsync(ScheduleListing listing, int partition, CancellationToken cancellationToken)
     {
@@ -13,6 +16,9 @@ internal sealed record ScheduleBacklog(long? FirstDueMs, long? FirstCheckMs, int
         var isWaiting = await cursor.MoveNextAsync().ConfigureAwait(false);
         var state = cursor.State;
         return new(isWaiting ? cursor.Current.DueMs : null, state.Held.Count > state.ParkedCount ? state.Held.First.TimeMs : null,
-            state.ParkedCount);
+            state.ParkedCount)
+        {
+            AwaitsMarker = isWaiting && state.Transactions.HasAction(cursor.Current.Name),
+        };
     }
 }

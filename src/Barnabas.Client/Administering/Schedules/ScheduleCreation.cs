@@ -21,16 +21,19 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
             var existing = await FindAsync(schedule.Name).ConfigureAwait(false);
             await ValidateAsync(existing).ConfigureAwait(false);
             var target = await FindOrCreateAsync(new NewTopic(schedule.Target)).ConfigureAwait(false);
-            var (partitions, replicas) = (target.Partitions.Count, target.Partitions.Min(partition => partition.Replicas.Count));
+            var (partitions, replicas) = (target.Partitions.Count, TargetComparison.CountReplicas(target));
+            var targetConfig = await new ScheduleAdmin(calls).FindConfigAsync(schedule.Target, cancellationToken).ConfigureAwait(false);
+            var durability = targetConfig.Durability.Where(setting => setting.Value.IsOverride)
+                .ToDictionary(setting => setting.Key, setting => setting.Value.Value);
             if (schedule.CheckTopic is { } checkTopic)
             {
-                await FindOrCreateAsync(new NewTopic(checkTopic, partitions, replicas)).ConfigureAwait(false);
+                await FindOrCreateAsync(new NewTopic(checkTopic, partitions, replicas) { Configs = durability }).ConfigureAwait(false);
             }
 
-            if (existing is not null || !await TryCreateAsync(new(schedule.Name, partitions, replicas) { Configs = _configs })
-                .ConfigureAwait(false))
+            var topic = new NewTopic(schedule.Name, partitions, replicas) { Configs = _configs.Concat(durability).ToDictionary() };
+            if (existing is not null || !await TryCreateAsync(topic).ConfigureAwait(false))
             {
-                await RestoreAsync(partitions).ConfigureAwait(false);
+                await RestoreAsync(partitions, durability).ConfigureAwait(false);
             }
 
             return _created;
@@ -135,7 +138,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
         return ends.Any(end => end.Value > starts[end.Key]);
     }
 
-    private async Task RestoreAsync(int partitions)
+    private async Task RestoreAsync(int partitions, Dictionary<string, string> durability)
     {
         var existing = await WaitForAsync($"topic '{schedule.Name}'", () => FindAsync(schedule.Name)).ConfigureAwait(false);
         var config = await ValidateExistingAsync(existing).ConfigureAwait(false);
@@ -147,9 +150,18 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
             await _topics.SetPartitionCountAsync(schedule.Name, partitions, cancellationToken).ConfigureAwait(false);
         }
 
+        // The topic's own overrides are deliberate.
+        foreach (var (key, value) in durability.Where(setting => !config.Durability.GetValueOrDefault(setting.Key).IsOverride))
+        {
+            _configs[key] = value;
+        }
+
         await SetConfigsAsync(validateOnly: false).ConfigureAwait(false);
-        await WaitForAsync($"the target of '{schedule.Name}'", async () => (await ReadConfigAsync().ConfigureAwait(false)).Settings)
-            .ConfigureAwait(false);
+        await WaitForAsync($"the settings of '{schedule.Name}'", async () =>
+        {
+            var stored = await ReadConfigAsync().ConfigureAwait(false);
+            return durability.Keys.All(key => stored.Durability.GetValueOrDefault(key).IsOverride) ? stored.Settings : null;
+        }).ConfigureAwait(false);
     }
 
     private Task SetConfigsAsync(bool validateOnly) => new ConfigAdmin(calls).SetAsync(

@@ -14,6 +14,9 @@ namespace Barnabas.Client.Administering.Schedules;
 /// topic even to Apache Kafka, which does not report its other settings.</param>
 internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, ScheduleSettings? Settings, bool HasLockedKeys)
 {
+    /// <summary>The effective values of <see cref="TargetComparison.DurabilityKeys"/>, and whether the topic overrides each.</summary>
+    public Dictionary<string, (string Value, bool IsOverride)> Durability { get; private init; } = [];
+
     /// <summary>Whether the configuration shows that the topic is not a schedule topic.</summary>
     public bool IsOrdinary => this is { Error: ErrorCode.None, Settings: null, HasLockedKeys: false };
 
@@ -47,7 +50,7 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
         [
             .. ScheduleSettings.LockedValues.Keys, ScheduleSettings.TargetKey, ScheduleSettings.DelayKey, ScheduleSettings.MaxDelayKey,
             ScheduleSettings.CheckTopicKey, ScheduleSettings.CheckAfterKey, ScheduleSettings.CheckIntervalKey,
-            ScheduleSettings.CheckAttemptsKey,
+            ScheduleSettings.CheckAttemptsKey, .. TargetComparison.DurabilityKeys,
         ];
         var request = new DescribeConfigsRequest
         {
@@ -107,7 +110,12 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
             CheckAttempts = (int?)FindNumber(ScheduleSettings.CheckAttemptsKey) ?? settings.CheckAttempts,
         };
         var hasLockedKeys = ScheduleSettings.LockedValues.All(locked => Find(locked.Key) == locked.Value);
-        return new(result.ResourceName, result.ErrorCode, settings, hasLockedKeys);
+        return new(result.ResourceName, result.ErrorCode, settings, hasLockedKeys)
+        {
+            Durability = (result.Configs ?? []).Where(config => config.Value is not null)
+                .IntersectBy(TargetComparison.DurabilityKeys, config => config.Name)
+                .ToDictionary(config => config.Name, config => (config.Value!, (ConfigSource)config.ConfigSource == ConfigSource.Topic)),
+        };
 
         string? Find(string key) => values[key].FirstOrDefault(value => !string.IsNullOrEmpty(value));
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
@@ -67,6 +68,58 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
             () => left.Count == 1, async Task () => left = await admin.Schedules.ListRecordsAsync("orders.later").ToListAsync());
         Assert.Equal("d"u8.ToArray(), left[0].Name);
         Assert.StartsWith("2 c=", Assert.Single(await _shell.ReadAllAsync("orders", withPartition: true)));
+    }
+
+    [Fact]
+    public async Task Durability_settings_are_copied_and_differences_from_the_target_are_reported()
+    {
+        await using var admin = _shell.CreateAdmin();
+        await _shell.SucceedAsync("topic create safe -p 2 -c min.insync.replicas=2 -c barnabas.flush.on.ack=true");
+        await _shell.SucceedAsync("schedule create safe.later --target safe");
+        var settings = (await admin.Configs.DescribeAsync(ConfigResource.Topic("safe.later"))).Select(each => $"{each.Name}={each.Value}");
+        Assert.Superset(new HashSet<string> { "min.insync.replicas=2", "barnabas.flush.on.ack=true" }, settings.ToHashSet());
+
+        await admin.Topics.DeleteAsync("safe");
+        await _shell.SucceedAsync("topic create safe -p 6 -c flush.messages=1");
+        string[] remedies = ["topic alter safe.later --partitions 6", "config set topic safe.later flush.messages=1"];
+        var doctor = await _shell.CallAsync("doctor");
+        Assert.Equal(1, doctor.Code);
+        var findings = await new ScheduleDiagnosis(admin, default).RunAsync();
+        Assert.Equal(remedies, findings.Select(finding => finding.Message.Split("run 'barnabas ")[1].TrimEnd('\'')));
+
+        Assert.Contains(remedies[0], await _shell.SucceedAsync("schedule create safe.later --target safe"));
+        await _shell.SucceedAsync(remedies[0]);
+        await Polling.Until(() => findings.Count == 0, async Task () => findings = await new ScheduleDiagnosis(admin, default).RunAsync());
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Commit_of_all_parked_records_releases_them_and_no_held_record()
+    {
+        await using var admin = _shell.CreateAdmin();
+        await _shell.SucceedAsync($"produce orders.later {_shell.Save("a\nb\nc")} -p 1");
+        await _shell.SucceedAsync($"produce orders.later {_shell.Save("parked\n")} -p 0 -H barnabas.id=same");
+        await _shell.SucceedAsync($"produce orders.later {_shell.Save("held\n")} -p 0 -H barnabas.id=same -H barnabas.action=hold");
+        await _shell.SucceedAsync("config set topic orders cleanup.policy=compact");
+        await _shell.SucceedAsync("config set topic orders.later barnabas.schedule.delay.ms=0 barnabas.schedule.check.after.ms=3600000");
+        await WaitForAsync(ScheduledRecordState.Parked, 4);
+        await _shell.SucceedAsync("config set topic orders cleanup.policy=delete");
+
+        Assert.Contains("either the ID", (await _shell.CallAsync("schedule commit orders.later")).Errors);
+        Assert.Contains("Nothing was changed", await _shell.SucceedAsync("schedule commit orders.later --parked"));
+        var output = await _shell.SucceedAsync("schedule commit orders.later --parked --execute");
+        Assert.Contains("it matched 3 records", output);
+        Assert.Contains("omits 1 record", output);
+        await WaitForAsync(null, 2);
+        Assert.Equal(3, (await _shell.ReadAllAsync("orders")).Count());
+
+        Task WaitForAsync(ScheduledRecordState? state, int expected)
+        {
+            var count = -1;
+            return Polling.Until(
+                () => count == expected,
+                async Task () => count = await admin.Schedules.ListRecordsAsync("orders.later", new() { State = state }).CountAsync());
+        }
     }
 
     [PeerFact(Need.Linux)]
