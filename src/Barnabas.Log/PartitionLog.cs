@@ -151,7 +151,7 @@ public sealed class PartitionLog
 
         ForgetSourceProducersBefore(_logEnd);
         var error = ValidateSize(bytes.Length, origin);
-        if (error == ErrorCode.None && header.HasProducerId)
+        if (header.HasProducerId && (error == ErrorCode.None || (!IsFailed && IsDuplicate(header))))
         {
             error = _producers.Validate(header, bytes, origin, out var duplicate);
             if (duplicate is { } original)
@@ -609,7 +609,8 @@ public sealed class PartitionLog
         _backlog.Closer.Write(batch, this, omitsSmallIndexes);
     }
 
-    private ErrorCode ValidateSize(int sizeBytes, AppendOrigin origin) =>
+    /// <summary>Returns the error for a new batch of this size.</summary>
+    public ErrorCode ValidateSize(int sizeBytes, AppendOrigin origin) =>
         IsFailed ? ErrorCode.KafkaStorageError
         : origin == AppendOrigin.Client && sizeBytes > Config.MaxMessageBytes ? ErrorCode.MessageTooLarge
         : sizeBytes > Config.SegmentBytes ? ErrorCode.RecordListTooLarge

@@ -61,6 +61,7 @@ internal sealed class ReleaseWriter(int nodeId, ReplicaTable replicas, BrokerCon
         {
             Check.That(RecordBatchHeader.TryRead(batch, out var header));
             (_part, _traffic, _done) = (new PartitionAppend { Replica = replica, Header = header }, traffic, done);
+            _part.NeedsFinalRejection = header.HasProducerId;
             _part.ReplaceBatch(batch);
         }
 

@@ -44,6 +44,12 @@ public sealed class PartitionAppend
     /// <summary>The result. The creator sets it for a batch that it rejects itself.</summary>
     public ErrorCode Error { get; set; }
 
+    /// <summary>Whether the batch's producer relies on <see cref="FinalRejections"/>. The batch must have a producer ID.</summary>
+    public bool NeedsFinalRejection { get; set; }
+
+    /// <summary>With <see cref="NeedsFinalRejection"/>, the validation error that applies unless the batch is already stored.</summary>
+    public ErrorCode DeferredError { get; set; }
+
     /// <summary>The error message for the client, or null.</summary>
     public string? ErrorMessage { get; set; }
 
@@ -123,6 +129,8 @@ public sealed class PartitionAppend
         Header = default;
         Origin = AppendOrigin.Client;
         IsCommit = false;
+        NeedsFinalRejection = false;
+        DeferredError = ErrorCode.None;
         Check = TransactionCheck.None;
         IsHeld = false;
         Committed = false;

@@ -29,6 +29,7 @@ public sealed class Replica
     private readonly int _nodeId;
     private ReplicaState _state;
     private ReplicaFailure? _failure;
+    private FinalRejections? _finalRejections;
     private LogView _publishedView;
     private long _highWatermark;
     private bool _touched;
@@ -247,6 +248,11 @@ public sealed class Replica
         Shard.Loop.CheckOwned();
         part.LeaderEpoch = _state.LeaderEpoch;
         if (!CanAppend(part) || !CanJoinTransaction(part) || StateMachine?.Admit(part) == false)
+        {
+            return;
+        }
+
+        if (part.NeedsFinalRejection && !(_finalRejections ??= new FinalRejections(this)).Admit(part))
         {
             return;
         }

@@ -14,11 +14,12 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier, bool isCheck)
 {
-    private const int MaxRecords = 4096, PostponedRecordsPerMs = 256;
-    private const long PollMs = 100, ReportAfterMs = 10_000;
+    private const int MaxPostponed = 16_384, PostponedRecordsPerMs = 256;
+    private const long PollMs = 100, ReportAfterMs = 10_000, MaxPauseMs = 5_000;
 
     private readonly List<ScheduleEntry> _due = [], _undeliverable = [], _postponed = [];
     private long _producerId = -1, _scanAtUs = long.MinValue;
+    private long _resumeAtUs = long.MinValue, _pauseMs;
     private int _nextSequence;
     private (Uuid TopicId, int Partition) _producerDestination;
     private bool _isAllocating;
@@ -31,9 +32,16 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     /// <summary>Opens a release or starts to park records, if anything is due. Returns whether it did.</summary>
     public bool TryStart(ScheduleState state)
     {
+        Check.That(state.OpenRelease is null);
         var index = isCheck ? state.Held : state.Waiting.Next;
         if (index.Count == 0 || index.First.IsParked)
         {
+            return false;
+        }
+
+        if (leader.Loop.NowUs < _resumeAtUs)
+        {
+            leader.WakeIn(((_resumeAtUs - leader.Loop.NowUs) / 1000) + 1);
             return false;
         }
 
@@ -43,13 +51,6 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         if (index.First.TimeMs > nowMs)
         {
             leader.WakeIn(index.First.TimeMs - nowMs);
-            return false;
-        }
-
-        // Each scan steps over all postponed records, so a large number of them must not be scanned after every append.
-        if (leader.Loop.NowUs < _scanAtUs && state.Transactions.HasAction(index.First.Name))
-        {
-            leader.WakeIn(((_scanAtUs - leader.Loop.NowUs) / 1000) + 1);
             return false;
         }
 
@@ -90,6 +91,21 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         }
     }
 
+    /// <summary>Opens nothing for a while, because a release was abandoned. The pause grows until a release is sent.</summary>
+    public void Pause(string problem)
+    {
+        _pauseMs = Math.Clamp(2 * _pauseMs, PollMs, MaxPauseMs);
+        _resumeAtUs = leader.Loop.DueIn(_pauseMs);
+        if (_pauseMs == MaxPauseMs)
+        {
+            leader.ReportStalled(problem);
+        }
+    }
+
+    public void EndPause() => _resumeAtUs = long.MinValue;
+
+    public void OnSent() => _pauseMs = 0;
+
     /// <summary>Gives up the producer ID, because the destination may not have the sequence numbers that were used.</summary>
     public void DropProducerId() => _producerId = -1;
 
@@ -99,13 +115,21 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         : destination is null ? $"topic {Topic} does not exist or cannot receive released records"
         : destination.Topic.Find(partition) is not { } image ? $"topic {Topic} has no partition {partition}"
         : image.Leader == PartitionImage.NoLeader ? $"{Topic}-{partition} has no leader"
+        : !destination.HasMinIsr(image) ? $"{Topic}-{partition} has fewer in-sync replicas than min.insync.replicas"
         : null;
 
     private bool TryOpen(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination, int partition)
     {
+        // Each scan steps over the postponed records, so a large number of them must not be scanned after every append.
+        if (leader.Loop.NowUs < _scanAtUs && MustWait(state, index.First, destination.GetLimits(isCheck)))
+        {
+            leader.WakeIn(((_scanAtUs - leader.Loop.NowUs) / 1000) + 1);
+            return false;
+        }
+
         TakeDue(state, index, destination);
         var parks = _undeliverable.Count > 0;
-        var nextMs = index.Count > 0 ? index.First.TimeMs : long.MaxValue;
+        var nextMs = index.Count > 0 && _postponed.Count < MaxPostponed ? index.First.TimeMs : long.MaxValue;
         _scanAtUs = leader.Loop.DueIn(_postponed.Count / PostponedRecordsPerMs);
 
         // Only a release to the target removes records from the state.
@@ -123,6 +147,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
             return false;
         }
 
+        Check.That(_due[^1].TimeMs <= leader.Clock.NowMs);
         var isOpen = TryAppendRelease(state, partition);
         if (!isOpen && !isCheck)
         {
@@ -136,36 +161,59 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     private void TakeDue(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination)
     {
         var (limits, nowMs) = (destination.GetLimits(isCheck), leader.Clock.NowMs);
-
-        // Compression can enlarge incompressible records slightly.
-        var maxBytes = Math.Min(leader.Journal.MaxBatchBytes, limits.MaxBatchBytes - (limits.MaxBatchBytes / 32));
+        var maxBytes = Math.Min(leader.Journal.MaxBatchBytes, destination.GetSafeLimits(isCheck).MaxBatchBytes);
         long bytes = RecordBatchHeader.HeaderBytes;
         _due.Clear();
         _undeliverable.Clear();
         _postponed.Clear();
-        while (index.Count > 0 && index.First is var entry && entry.TimeMs <= nowMs && _due.Count + _undeliverable.Count < MaxRecords)
+        while (index.Count > 0 && index.First is var entry && entry.TimeMs <= nowMs
+            && _due.Count + _undeliverable.Count < ScheduleRelease.MaxRecords && _postponed.Count < MaxPostponed)
         {
-            if (state.Transactions.HasAction(entry.Name))
+            if (MustWait(state, entry, limits))
             {
                 _postponed.Add(index.RemoveFirst());
                 continue;
             }
 
-            var isDeliverable = (entry.Traits & ScheduleTraits.Undeliverable) == 0
-                && limits.Accepts(entry.PayloadBytes, (entry.Traits & ScheduleTraits.HasKey) != 0)
-                && !(isCheck && entry.Attempts >= leader.Settings.CheckAttempts);
             bytes += limits.GetRecordBytes(entry.PayloadBytes);
             if (bytes > maxBytes && _due.Count + _undeliverable.Count > 0)
             {
                 break;
             }
 
-            (isDeliverable ? _due : _undeliverable).Add(index.RemoveFirst());
+            (IsDeliverable(entry, limits) ? _due : _undeliverable).Add(index.RemoveFirst());
         }
+    }
+
+    private bool IsDeliverable(in ScheduleEntry entry, in DestinationLimits limits) => (entry.Traits & ScheduleTraits.Undeliverable) == 0
+        && limits.Accepts(entry.PayloadBytes, (entry.Traits & ScheduleTraits.HasKey) != 0)
+        && !(isCheck && entry.Attempts >= leader.Settings.CheckAttempts);
+
+    private bool MustWait(ScheduleState state, in ScheduleEntry entry, in DestinationLimits limits)
+    {
+        if (state.Transactions.HasAction(entry.Name))
+        {
+            return true;
+        }
+
+        // A parked record stays in memory. A held record is there already.
+        if (isCheck || IsDeliverable(entry, limits) || leader.Dependencies.Memory.CanPark(state.ParkedCount, _undeliverable.Count))
+        {
+            return false;
+        }
+
+        if (_postponed.Count == 0)
+        {
+            leader.ReportStalled($"topic {Topic} does not accept them, and there is no memory to park more records. Restore that topic's "
+                + "max.message.bytes or cleanup.policy, resolve the parked records, or raise barnabas.schedule.memory.bytes");
+        }
+
+        return true;
     }
 
     private bool TryAppendRelease(ScheduleState state, int partition)
     {
+        Check.That(_producerId >= 0 && _due.Count is > 0 and <= ScheduleRelease.MaxRecords);
         var identity = new ReleaseIdentity(isCheck, partition, _producerId, _nextSequence);
         var isAppended = leader.Journal.TryAppend(writer =>
             writer.AppendRelease(identity, state.Waiting.FirstKey, state.Settings.DelayMs, CollectionsMarshal.AsSpan(_due)));

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 
@@ -7,27 +8,45 @@ namespace Barnabas.Cluster.Schedules;
 
 /// <summary>
 /// Completes the open release: sends its batch until the destination acknowledges or permanently rejects it, and journals the outcome.
-/// Every attempt, on any leader, has the same producer ID and sequence numbers, so the destination stores the batch once. Owned by the
-/// replica's shard.
+/// Every attempt, on any leader, has the same producer ID and sequence numbers, so the destination stores the batch once. A check can be
+/// repeated safely, so a failing check is abandoned, and does not hold up the partition's releases. Owned by the replica's shard.
 /// </summary>
 internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier, ReleaseOpener releases, ReleaseOpener checks)
 {
-    private const long MinBackoffMs = 10, MaxBackoffMs = 1_000;
+    private const long MinBackoffMs = 10, MaxBackoffMs = 1_000, CheckTimeoutMs = 2_500;
     private const int ReportAfterFailures = 12;
 
-    private long _releaseOffset = -1, _retryAtUs;
+    private long _releaseOffset = -1, _retryAtUs, _timeoutUs;
     private int _failures;
     private ErrorCode _error;
 
-    /// <summary>Whether an attempt is in progress.</summary>
-    public bool IsBusy { get; private set; }
+    // The release whose attempt is in progress.
+    private ScheduleRelease? _sending;
 
-    private bool IsRejected => _error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord;
+    /// <summary>Whether an attempt is in progress.</summary>
+    public bool IsBusy => _sending is not null;
+
+    private bool IsRejected => _error.IsFinalRejection();
 
     private bool IsSequenceLost =>
         _error is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch;
 
-    public void EndBackoff() => _retryAtUs = long.MinValue;
+    public void EndBackoff()
+    {
+        _retryAtUs = long.MinValue;
+        checks.EndPause();
+    }
+
+    /// <summary>Abandons a check that gets no response while records are due.</summary>
+    public void AbandonSlowCheck(ScheduleState state)
+    {
+        if (_sending is { Identity.IsCheck: true } check && leader.Loop.NowUs >= _timeoutUs
+            && state.Waiting.FirstKey.TimeMs <= leader.Clock.NowMs)
+        {
+            _sending = null;
+            OnFailed(check, $"topic {checks.Topic} does not respond");
+        }
+    }
 
     /// <summary>Takes the next step for the open release, if one is possible now.</summary>
     public void Advance(ScheduleRelease release)
@@ -55,13 +74,13 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         {
             carrier.ParkRejected(release);
         }
-        else if (IsRejected || (release.Identity.IsCheck && destination?.Topic.Find(partition) is null))
+        else if (IsRejected)
         {
-            End(release, IsRejected ? ReleaseOutcome.Rejected : ReleaseOutcome.Abandoned, sentCount: 0);
+            End(release, ReleaseOutcome.Rejected, sentCount: 0);
         }
         else if (opener.DescribeOutage(destination, partition) is { } outage)
         {
-            BackOff(outage);
+            OnFailed(release, outage);
         }
         else if (IsSequenceLost || IsFromSource(release))
         {
@@ -81,7 +100,8 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
 
     private void Send(ScheduleRelease release, ScheduleDestination destination)
     {
-        IsBusy = true;
+        _sending = release;
+        _timeoutUs = leader.Loop.DueIn(CheckTimeoutMs);
 
         // The destination's retention starts at this time, so it must not be stale. A destination that rejects it disproves the jump.
         var nowMs = _error == ErrorCode.InvalidTimestamp ? leader.Clock.NowMs : leader.Loop.NowWallMs;
@@ -101,14 +121,12 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
             },
             isRead =>
             {
-                if (!isRead)
+                if (!isRead && TryEndAttempt(release))
                 {
-                    IsBusy = false;
-                    BackOff("a record cannot be read");
+                    OnFailed(release, "a record cannot be read");
                 }
-                else if (count == 0)
+                else if (isRead && count == 0 && TryEndAttempt(release))
                 {
-                    IsBusy = false;
                     End(release, ReleaseOutcome.Abandoned, sentCount: 0);
                 }
             });
@@ -142,18 +160,24 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
 
     private void OnResponse(ScheduleRelease release, ScheduleDestination destination, int count, ErrorCode error)
     {
-        (IsBusy, _error) = (false, error);
+        if (!TryEndAttempt(release))
+        {
+            return;
+        }
+
+        _error = error;
 
         // After DeleteRecords has shortened the batch, the destination does not recognize it as the retry of an attempt that it has stored.
         var wasStoredInFull = error == ErrorCode.OutOfOrderSequenceNumber && count < release.Count;
         if (error is ErrorCode.None or ErrorCode.DuplicateSequenceNumber || wasStoredInFull)
         {
+            GetOpener(release).OnSent();
             End(release, ReleaseOutcome.Sent, count);
             return;
         }
 
         var response = $"{destination.Topic.Name}-{release.Identity.Partition} responded with {error.ProtocolName()}";
-        if (IsRejected || IsSequenceLost)
+        if (IsRejected || (IsSequenceLost && !release.Identity.IsCheck))
         {
             GetOpener(release).DropProducerId();
             leader.Dependencies.Report($"{response} to {count} records of {leader.Replica.Partition}; " + (IsRejected
@@ -162,7 +186,32 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         }
         else
         {
-            BackOff(response);
+            OnFailed(release, response);
+        }
+    }
+
+    /// <summary>Returns false if the release was abandoned during its attempt.</summary>
+    private bool TryEndAttempt(ScheduleRelease release)
+    {
+        if (_sending != release)
+        {
+            return false;
+        }
+
+        _sending = null;
+        return true;
+    }
+
+    private void OnFailed(ScheduleRelease release, string problem)
+    {
+        if (release.Identity.IsCheck)
+        {
+            checks.Pause(problem);
+            End(release, ReleaseOutcome.Abandoned, sentCount: 0);
+        }
+        else
+        {
+            BackOff(problem);
         }
     }
 

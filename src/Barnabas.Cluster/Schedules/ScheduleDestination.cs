@@ -10,6 +10,14 @@ public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
 {
     internal CompressionType Compression => Config.StoredCompression ?? CompressionType.None;
 
+    /// <summary>Returns whether a partition has enough in-sync replicas to accept a release.</summary>
+    internal bool HasMinIsr(PartitionImage partition) =>
+        partition.Isr.Length >= Math.Min(Config.MinInsyncReplicas, partition.Replicas.Length);
+
+    /// <summary>Returns the limits within which the topic accepts any content.</summary>
+    internal DestinationLimits GetSafeLimits(bool isCheck) => GetLimits(isCheck).WithCodecMargin(Compression);
+
+    /// <summary>Returns the limits beyond which records are parked without an attempt.</summary>
     internal DestinationLimits GetLimits(bool isCheck)
     {
         var maxBytes = Math.Min(Config.MaxMessageBytes, Config.SegmentBytes);

@@ -157,6 +157,7 @@ internal sealed class ScheduleLeader
 
     private void Decide(ScheduleState state)
     {
+        _sender.AbandonSlowCheck(state);
         if (_sender.IsBusy || _carrier.IsBusy)
         {
             return;

@@ -146,6 +146,7 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
             // another replay helps only when most of the loaded records are gone.
             _refillCount = _current is null ? int.MaxValue : replay.Account.State.Waiting.Next.Count / 4;
             _current?.Dispose();
+            Check.That(replay == _replay);
             (_current, _replay, CancelCountAtLoad) = (replay.Account, null, replay.Account.State.CancelCount);
             _current.IsLoaded = true;
         }
@@ -159,7 +160,8 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
         {
             leader.Replica.ReadFailed(diskError);
         }
-        else if (leader.Replica.View.LogStartOffset == _logStartOffset)
+
+        if (leader.Replica.View.LogStartOffset == _logStartOffset)
         {
             leader.ReportStalled($"the log cannot be replayed: {failure.Message}. Move the leadership to another replica");
         }

@@ -5,12 +5,12 @@ namespace Barnabas.Cluster.Schedules;
 /// <summary>
 /// Divides <c>barnabas.schedule.memory.bytes</c> among the schedule states of a broker, counted in entries. A state may use all free
 /// memory. When none is left, the states that exceed an equal share drop their later records. Held, parked and uncommitted records are
-/// pinned: they are never dropped. Thread-safe.
+/// pinned: they are never dropped. Half of the budget is always available to waiting records. Thread-safe.
 /// </summary>
 /// <param name="getBudgetBytes">Returns the current budget.</param>
 public sealed class ScheduleMemory(Func<long> getBudgetBytes)
 {
-    private long _entries, _pinned;
+    private long _waiting, _pinned, _replayPinned;
     private int _accounts;
 
     /// <summary>Whether new held and transactional records are rejected.</summary>
@@ -19,13 +19,20 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
     /// <summary>Whether transactional actions are rejected too. They are allowed for longer, because they can free pinned memory.</summary>
     internal bool IsFullyPinned => Volatile.Read(ref _pinned) >= Budget;
 
+    /// <summary>
+    /// Returns whether a partition may park another waiting record. Parking stops at a quarter of the budget, which leaves room for the
+    /// held records of other topics. Every partition may park a few records.
+    /// </summary>
+    internal bool CanPark(int parkedInPartition, int aboutToPark) =>
+        parkedInPartition + aboutToPark < ScheduleState.GuaranteedParkedCount || Volatile.Read(ref _pinned) + aboutToPark < Budget / 4;
+
     private long Budget => Math.Max(WaitingRecords.MinLimit, getBudgetBytes() / ScheduleEntryIndex.BytesPerEntry);
 
     /// <summary>One state and its share of the budget. Owned by the state's owner, which must dispose it.</summary>
     internal sealed class Account : IDisposable
     {
         private readonly ScheduleMemory _memory;
-        private long _entries, _pinned;
+        private long _waiting, _pinned, _replayPinned;
 
         public Account(ScheduleMemory memory, ScheduleState state)
         {
@@ -46,9 +53,11 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
         public void Update()
         {
             Report();
-            var (budget, pinned) = (_memory.Budget, Volatile.Read(ref _memory._pinned));
-            var free = budget - Volatile.Read(ref _memory._entries);
-            var share = (budget - pinned) / Volatile.Read(ref _memory._accounts);
+            var budget = _memory.Budget;
+            var pinned = Volatile.Read(ref _memory._pinned) + Volatile.Read(ref _memory._replayPinned);
+            var waitingBudget = Math.Max(budget / 2, budget - pinned);
+            var free = waitingBudget - Volatile.Read(ref _memory._waiting);
+            var share = waitingBudget / Volatile.Read(ref _memory._accounts);
             State.Waiting.Limit = (int)Math.Clamp(Math.Max(share, State.Waiting.Count + free), 0, int.MaxValue / 2);
             Report();
         }
@@ -56,23 +65,29 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
         public void Dispose()
         {
             State.Dispose();
-            Report(0, 0);
+            Report(0, 0, 0);
             Interlocked.Decrement(ref _memory._accounts);
         }
 
         private void Report()
         {
             var pinned = State.Held.Count + State.Transactions.Count;
-            Report(State.Waiting.Count + pinned, IsLoaded ? pinned : 0);
+            Report(State.Waiting.Count, IsLoaded ? pinned : 0, IsLoaded ? 0 : pinned);
         }
 
-        private void Report(long entries, long pinned)
+        private void Report(long waiting, long pinned, long replayPinned)
         {
-            if (entries != _entries || pinned != _pinned)
+            Report(ref _memory._waiting, ref _waiting, waiting);
+            Report(ref _memory._pinned, ref _pinned, pinned);
+            Report(ref _memory._replayPinned, ref _replayPinned, replayPinned);
+        }
+
+        private static void Report(ref long total, ref long reported, long current)
+        {
+            if (current != reported)
             {
-                Interlocked.Add(ref _memory._entries, entries - _entries);
-                Interlocked.Add(ref _memory._pinned, pinned - _pinned);
-                (_entries, _pinned) = (entries, pinned);
+                Interlocked.Add(ref total, current - reported);
+                reported = current;
             }
         }
     }

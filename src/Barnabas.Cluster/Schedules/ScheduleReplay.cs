@@ -41,7 +41,7 @@ internal static class ScheduleReplay
 
         if (slice.Bytes.IsEmpty)
         {
-            return false;
+            return slice.IsTooSmall ? throw new MalformedException($"the batch at offset {offset} has an invalid size") : false;
         }
 
         var buffer = ArrayPool<byte>.Shared.Rent(slice.Bytes.Length);

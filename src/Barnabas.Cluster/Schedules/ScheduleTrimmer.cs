@@ -94,6 +94,7 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
         (_plannedEndOffset, _plannedState) = (plan.CarryOffset > plan.FreeOffset ? -1 : endOffset, state);
         if (plan.FreeOffset > view.LogStartOffset)
         {
+            Check.That(state.OpenRelease is null && plan.FreeOffset <= Math.Min(endOffset, state.Transactions.FirstOffset));
             _deletion = new Deletion(plan.FreeOffset, endOffset, state.CarriedEndOffset);
             DeleteIfSafe();
         }

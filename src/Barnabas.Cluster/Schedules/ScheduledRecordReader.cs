@@ -18,8 +18,12 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
 {
     private const int MinReadBytes = 256, MaxReadBytes = 64 * 1024, MaxLengthBytes = 5;
 
+    // No leader lists more in one release. A release that a client has stored through a Kafka leader could exhaust the memory.
+    private const long MaxTotalBytes = 2L * ScheduleState.MaxDecompressedBytes;
+
     private readonly ByteWriter _window = new(), _decompressed = new();
     private FileSlice _slice;
+    private long _totalBytes;
     private RecordBatchHeader _batch;
     private int _batchPosition, _windowPosition, _readBytes = MinReadBytes;
 
@@ -75,7 +79,8 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
 
         var length = new ByteReader(ReadFromBatch(location.Position, MaxLengthBytes));
         var bytes = ReadFromBatch(location.Position, (long)length.ReadVarInt() + length.Position);
-        return !bytes.IsEmpty && Crc32C.Compute(bytes) == location.Crc
+        _totalBytes += bytes.Length;
+        return !bytes.IsEmpty && Crc32C.Compute(bytes) == location.Crc && _totalBytes <= MaxTotalBytes
             ? bytes
             : throw new MalformedException($"the record at offset {location.Offset} is corrupt");
     }

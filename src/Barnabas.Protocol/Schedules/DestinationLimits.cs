@@ -12,6 +12,14 @@ public readonly record struct DestinationLimits(string Topic, int MaxBatchBytes,
     // Upper bounds for a record's fixed fields and the headers that the broker adds. A check includes the longest possible topic name.
     private const int ReleaseOverheadBytes = 120, CheckOverheadBytes = 480;
 
+    // Upper bounds for what a codec adds: a share of the input, and its framing.
+    private const int CodecMarginDivisor = 16, CodecFrameBytes = 64;
+
+    /// <summary>Returns the limits for uncompressed records that fit even if a codec enlarges them, as it does with random bytes.</summary>
+    public DestinationLimits WithCodecMargin(CompressionType codec) => codec == CompressionType.None
+        ? this
+        : this with { MaxBatchBytes = MaxBatchBytes - (MaxBatchBytes / CodecMarginDivisor) - CodecFrameBytes };
+
     /// <summary>Returns an upper bound for the size of a released record.</summary>
     public int GetRecordBytes(int payloadBytes) => payloadBytes + (IsCheck ? CheckOverheadBytes : ReleaseOverheadBytes);
 

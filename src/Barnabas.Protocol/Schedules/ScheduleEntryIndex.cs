@@ -43,6 +43,7 @@ public sealed class ScheduleEntryIndex : IDisposable
     /// <summary>Adds an entry whose original offset is not in the index.</summary>
     public void Add(in ScheduleEntry entry)
     {
+        Check.That(Count == 0 || FindOffsetLink(entry.OriginalOffset) == None);
         if (Count == _slots.Length)
         {
             ResizeSlots();

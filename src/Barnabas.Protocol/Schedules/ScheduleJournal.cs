@@ -28,7 +28,7 @@ public enum ReleaseOutcome : byte
     /// <summary>The destination rejected the batch permanently. Its records are parked.</summary>
     Rejected = 1,
 
-    /// <summary>The destination of a check no longer exists, or the records were deleted. Nothing was sent.</summary>
+    /// <summary>The records were deleted, or a check has failed. The check topic may have stored the check nevertheless.</summary>
     Abandoned = 2,
 }
 

@@ -18,6 +18,9 @@ public readonly record struct ReleaseIdentity(bool IsCheck, int Partition, long 
 /// </summary>
 public sealed class ScheduleRelease
 {
+    /// <summary>The maximum number of records in a release.</summary>
+    public const int MaxRecords = 4096;
+
     private readonly byte[] _entries;
 
     private ScheduleRelease(byte[] entries) => _entries = entries;
@@ -85,7 +88,7 @@ public sealed class ScheduleRelease
             foreach (var entry in release)
             {
                 release.FirstDueMs = release.Count++ == 0 ? entry.DueMs : release.FirstDueMs;
-                if (entry.Location.Offset >= offset || entry.Location.Position < 0)
+                if (entry.Location.Offset >= offset || entry.Location.Position < 0 || release.Count > MaxRecords)
                 {
                     return null;
                 }

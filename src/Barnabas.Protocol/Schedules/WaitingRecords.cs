@@ -1,3 +1,5 @@
+using Barnabas.Base;
+
 namespace Barnabas.Protocol.Schedules;
 
 /// <summary>
@@ -99,7 +101,9 @@ public sealed class WaitingRecords : IDisposable
         ApplyDistantLimit();
         while (Count > Limit)
         {
-            Horizon = Next.EstimateMedian();
+            var median = Next.EstimateMedian();
+            Check.That(median.IsBefore(Horizon));
+            Horizon = median;
             for (var i = 0; i < Next.Count; i++)
             {
                 if (Next[i] is var entry && entry.Location.Offset < CompleteBelowOffset && !entry.Key.IsBefore(Horizon))

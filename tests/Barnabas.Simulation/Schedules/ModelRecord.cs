@@ -74,8 +74,8 @@ internal sealed class ModelRecord(long offset, TextRecord content, long appendMs
     /// <summary>Whether the target has committed the record.</summary>
     public bool IsDelivered { get; set; }
 
-    /// <summary>Whether the target has rejected a release of the record. It may have stored an earlier attempt of that release.</summary>
-    public bool WasRejected { get; set; }
+    /// <summary>The number of abandoned checks that may still reach the check topic in addition to their repetitions.</summary>
+    public int AbandonedChecks { get; set; }
 
     /// <summary>Returns the due time by the stored times.</summary>
     public long GetDueMs(long defaultDelayMs) => Math.Max(NotBeforeMs, GetRequestedMs(AppendMs, defaultDelayMs));

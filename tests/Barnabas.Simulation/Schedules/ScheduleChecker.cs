@@ -105,7 +105,7 @@ internal sealed class ScheduleChecker
             .With(ScheduleHeaders.ScheduledOffset, original.Offset);
         if (!isCheck)
         {
-            Invariant.ReleasedOnce.Require(!original.IsDelivered || original.WasRejected, $"{destination} has {record} twice");
+            Invariant.ReleasedOnce.Require(!original.IsDelivered, $"{destination} has {record} twice");
             Invariant.ReleasedOnce.Require(record.IsSame(expected), $"{destination} has {record} instead of {expected}");
             Invariant.ReleaseOrder.Require(
                 original.ReleaseNumber >= _nextReleaseNumbers[partition], $"{destination} has {record} after a record of a later release");
@@ -113,9 +113,19 @@ internal sealed class ScheduleChecker
             return;
         }
 
-        original.LastCheck = (original.LastCheck.Listed, original.LastCheck.Stored + 1);
+        var attempt = record.GetNumber(ScheduleHeaders.CheckAttempt)!.Value;
+        if (attempt <= original.LastCheck.Stored && original.AbandonedChecks > 0)
+        {
+            original.AbandonedChecks--;
+        }
+        else
+        {
+            attempt = original.LastCheck.Stored + 1;
+            original.LastCheck = (original.LastCheck.Listed, (int)attempt);
+        }
+
         expected = expected.With(ScheduleHeaders.ScheduledTopic, ScheduleWorld.Schedule).With(ScheduleHeaders.ScheduledPartition, partition)
-            .With(ScheduleHeaders.CheckAttempt, original.LastCheck.Stored);
+            .With(ScheduleHeaders.CheckAttempt, attempt);
         Invariant.ChecksCounted.Require(record.IsSame(expected), $"{destination} has {record} instead of {expected}");
         _world.Workload.OnCheck(partition, original.Name!);
     }

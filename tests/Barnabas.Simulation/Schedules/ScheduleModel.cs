@@ -285,6 +285,10 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                     record.Stage = RecordStage.Released;
                 }
             }
+            else if (outcome == ReleaseOutcome.Abandoned)
+            {
+                record.AbandonedChecks++;
+            }
             else if (record.Stage == RecordStage.Held)
             {
                 // The check topic accepts every record of the workload.
@@ -365,7 +369,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         else
         {
             events.Add(ScheduleEvents.ParkedRefused);
-            record.WasRejected |= record.Stage == RecordStage.Releasing;
+            Invariant.ReleasedOnce.Require(!record.IsDelivered, $"{_name}: copy {offset} parks {record}, which the target has stored");
             Invariant.ReleasedOnce.Require(
                 record.IsLarge || record.Stage == RecordStage.Releasing,
                 $"{_name}: copy {offset} parks {record}, which the target accepts");

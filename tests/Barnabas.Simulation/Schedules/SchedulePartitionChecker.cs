@@ -111,8 +111,11 @@ internal sealed class SchedulePartitionChecker
     /// <summary>Describes a log that is much larger than its live records, or returns null.</summary>
     public string? FindWaste()
     {
-        // A leader does not trim while it distrusts its clock.
-        if (FindLeader() is var (host, _) && host.Clock.WallMs - host.TrustedTime.MinMs > AgeClock.MaxStepMs)
+        // A leader does not trim while it distrusts its clock. It trims slowly while records that were released during a jump have stored
+        // times in the future, because its replays cannot skip them.
+        if (FindLeader() is var (host, _) && (host.Clock.WallMs - host.TrustedTime.MinMs > AgeClock.MaxStepMs
+            || Model.All.Values.Any(record => record is { Stage: RecordStage.Released, DoubtMs: > 0 } && record.Location >= _start
+                && record.GetDueMs(0) > host.TrustedTime.MinMs)))
         {
             return null;
         }

@@ -51,14 +51,15 @@ internal sealed class ProduceHandler(
     public void Handle(Request request)
     {
         var view = ProduceRequestView.Parse(request.Body, 0, request.ApiVersion);
-        if (request.Allowance is not null && ReleaseClientId.IsValid(request.ClientId, partitions.Image))
+        var isRelease = ReleaseClientId.IsValid(request.ClientId, partitions.Image);
+        if (request.Allowance is not null && isRelease)
         {
             request.ExemptIfBroker();
         }
 
         var work = _pool.Rent();
         work.Begin(request, view);
-        Read(view, work);
+        Read(view, work, isRelease);
         if (!TryValidateInline(work))
         {
             backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length].Post(
@@ -101,7 +102,7 @@ internal sealed class ProduceHandler(
         return true;
     }
 
-    private void Read(in ProduceRequestView view, ProduceOperation work)
+    private void Read(in ProduceRequestView view, ProduceOperation work, bool isRelease)
     {
         var nowMs = NowMs;
         var acksError = view.Acks is < -1 or > 1 ? ErrorCode.InvalidRequiredAcks : ErrorCode.None;
@@ -145,6 +146,7 @@ internal sealed class ProduceHandler(
                     part.Check = transaction.AddBatch(part.Batch.Span);
                 }
 
+                part.NeedsFinalRejection = isRelease && !frame.IsTransactional;
                 var rules = CreateRules(part.Replica!, nowMs);
                 ApplyResult(part, BatchCheck.Check(part.Batch.Span, rules), rules);
             }
@@ -240,6 +242,13 @@ internal sealed class ProduceHandler(
 
     private static void ApplyResult(PartitionAppend part, in BatchCheckResult result, in BatchRules rules)
     {
+        if (part.NeedsFinalRejection && result.Error.IsFinalRejection() && RecordBatchHeader.TryRead(part.Batch.Span, out var header))
+        {
+            part.Header = header;
+            part.DeferredError = result.Error;
+            return;
+        }
+
         if (result.Error != ErrorCode.None)
         {
             part.Reject(result.Error, result.Message);

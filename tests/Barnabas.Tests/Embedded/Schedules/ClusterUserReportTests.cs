@@ -138,6 +138,49 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
         Assert.Equal(["last"], await SendAndRead("last"));
     }
 
+    [Fact]
+    public async Task Resend_that_the_target_has_stored_is_not_parked_after_its_limits_change()
+    {
+        await CreateTopics(targetNode: 2);
+        var large = new string('v', 5_000);
+        await _producer.SendAsync(Later, null!, large);
+        var faults = _cluster.GetFaults(2);
+        faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true }, int.MaxValue);
+        await MakeDue();
+        Polling.Until(() => ReadTarget().Contains(large));
+        await _admin.Configs.SetAsync(ConfigResource.Topic(Orders), Parse("max.message.bytes=2000")!);
+        var pending = faults.Pending;
+        Polling.Until(() => faults.Pending < pending - 1);
+        faults.Clear();
+        Assert.Equal([large, "last"], await SendAndRead("last"));
+        Assert.False(await _admin.Schedules.ListRecordsAsync(Later, new() { State = ScheduledRecordState.Parked }).AnyAsync());
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.NotEnoughReplicas), InlineData(ErrorCode.TopicAuthorizationFailed)]
+    public async Task Failing_check_does_not_block_releases_and_is_repeated(ErrorCode error)
+    {
+        await CreateTopics(targetNode: 2);
+        await _admin.Topics.CreateAsync(new NewTopic(Checks) { ReplicaAssignment = [[3]] });
+        await _admin.Configs.SetAsync(ConfigResource.Topic(Later), Parse($"{WithChecks} barnabas.schedule.check.after.ms=0")!);
+        var faults = _cluster.GetFaults(3);
+        faults.Add(ApiKey.Produce, new RequestFault { Error = error }, int.MaxValue);
+        using var leader = Connect(1);
+        var hold = new ProduceRequest
+        {
+            Acks = -1, TimeoutMs = 30_000,
+            TopicData = [new() { Name = Later, PartitionData = [new() { Records = TextRecord.Encode([TextRecord.Held("a")], 0, new()) }] }],
+        };
+        Polling.Until(() => leader.Call<ProduceResponse>(hold, 12).Responses[0].PartitionResponses[0].ErrorCode == ErrorCode.None);
+        Polling.Until(() => faults.Pending < int.MaxValue);
+        Assert.Equal(["released"], await SendAndRead("released"));
+
+        faults.Clear();
+        using var checks = Connect(3);
+        Polling.Until(() => checks.GetOffset(Checks, 0, timestamp: -1) > 0);
+        Assert.Equal("1", checks.ReadFrom(Checks, 0, offset: 0)[0].GetHeader("barnabas.check.attempt"));
+    }
+
     private async Task CreateTopics(int targetNode)
     {
         _targetNode = targetNode;

@@ -1,5 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
 using Barnabas.Shared;
 using static Barnabas.Tests.Embedded.Schedules.ScheduleBroker;
 using static Barnabas.Tests.Embedded.Schedules.TextRecord;
@@ -186,6 +187,46 @@ public sealed class DeliveryTests
         Assert.Equal(["small"], broker.ValuesAfter(Hour));
         broker.Send(Action("commit", "parked-0-0"));
         Assert.Equal(["small", large], broker.ValuesAfter(0));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Parking_is_bounded_and_the_other_rejected_records_arrive_after_the_repair()
+    {
+        const int Count = 1_500;
+        await using var broker = await Start(broker: TinyBudget);
+        broker.SendAll(Enumerable.Range(0, Count).Select(i => new TextRecord(null, $"{i}", "barnabas.delay.ms=1000")));
+        await broker.Configure(Orders, "cleanup.policy=compact");
+        await broker.Create("other");
+        await broker.Create("other.later", "barnabas.schedule.target=other");
+        await broker.WaitUntilApplied();
+        await broker.AdvanceUntil(() => broker.GetOffset(Later) > Count, stepMs: 100);
+
+        // Another schedule topic keeps enough memory for large releases, each of which takes two journal records.
+        Stored(broker.Produce("other.later", [.. Enumerable.Range(0, Count).Select(i => Delayed($"{i}", 0))]));
+        await broker.AdvanceUntil(() => broker.GetOffset("other") == Count, stepMs: 10);
+        Assert.InRange(broker.GetOffset("other.later") - Count, 1, 100);
+
+        await broker.Configure(Orders, "cleanup.policy=delete");
+        await broker.AdvanceUntil(() => broker.GetOffset(Orders) == Count - ScheduleState.GuaranteedParkedCount, stepMs: 10);
+    }
+
+    [Fact]
+    public async Task Stored_batch_is_not_parked_when_the_target_no_longer_accepts_its_resend()
+    {
+        await using var broker = await Start();
+        var large = new string('v', 5_000);
+        var offset = broker.Send(new TextRecord("k", large));
+        Polling.Until(() => broker.GetOffset(Later) == offset + 3);
+        await broker.Configure(Orders, "max.message.bytes=2000");
+        await broker.Stop();
+        UserReportTests.CutLog(broker, Later, offset + 1, 1, expectedBatches: 2);
+        await broker.Open();
+        broker.Settle();
+        await broker.Configure(Orders, "max.message.bytes=10000");
+        await broker.WaitUntilApplied();
+        broker.Send(Action("commit", "k"));
+        Assert.Equal([large], broker.ValuesAfter(0));
     }
 
     [Fact]

@@ -277,7 +277,7 @@ public sealed class UserReportTests
         ScheduleJournal.TryReadDone(Encoding.Latin1.GetBytes(journalRecord.GetHeader("barnabas.journal")), out _);
 
     // Truncates a stopped broker's log after some of the batches from an offset, and deletes the files that a clean shutdown wrote.
-    private static void CutLog(ScheduleBroker broker, string topic, long fromOffset, double keptBatches, int expectedBatches)
+    internal static void CutLog(ScheduleBroker broker, string topic, long fromOffset, double keptBatches, int expectedBatches)
     {
         var directory = Path.Join(broker.Data, $"{topic}-0");
         var segment = Directory.GetFiles(directory, "*.log").Max()!;

@@ -86,6 +86,21 @@ public sealed class ValidationTests
         Assert.Equal([largest], broker.ValuesAfter(0));
     }
 
+    [Theory]
+    [InlineData("gzip"), InlineData("gzip compression.gzip.level=1"), InlineData("snappy"), InlineData("lz4"), InlineData("zstd")]
+    public async Task Largest_accepted_random_record_fits_a_target_that_compresses(string codec)
+    {
+        const int Limit = 1 << 20;
+        await using var broker = await Start(target: $"max.message.bytes={Limit} compression.type={codec}");
+        var bytes = new byte[Limit];
+        new Random(1).NextBytes(bytes);
+        var value = System.Text.Encoding.Latin1.GetString(bytes);
+        var rejection = broker.Produce(Later, [new(null, value)]).RecordErrors[0].BatchIndexErrorMessage!;
+        var largest = value[..int.Parse(rejection.Split(' ')[^1])];
+        broker.Send(new TextRecord(null, largest));
+        Assert.True(broker.ValuesAfter(0).SequenceEqual([largest]));
+    }
+
     [Fact]
     public async Task Record_without_a_key_is_rejected_for_a_compacted_target()
     {
