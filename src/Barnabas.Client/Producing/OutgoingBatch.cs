@@ -17,6 +17,12 @@ internal sealed unsafe class OutgoingBatch(BufferLease block, BatchResults resul
 
     private long _maxTimestampMs = -1;
 
+    /// <summary>The level for <see cref="IsOversized"/> batches. It usually beats every other codec.</summary>
+    private const int OversizedZstdLevel = 12;
+
+    /// <summary>Whether the batch was too large for the broker, and is compressed with zstd whatever the producer's codec is.</summary>
+    public bool IsOversized { get; set; }
+
     /// <summary>The encoded, uncompressed records.</summary>
     public BufferLease Block { get; private set; } = block;
 
@@ -106,6 +112,12 @@ internal sealed unsafe class OutgoingBatch(BufferLease block, BatchResults resul
     /// </summary>
     public void Write(ByteWriter output, CompressionType codec, int level, bool isTransactional)
     {
+        if (IsOversized)
+        {
+            codec = CompressionType.Zstd;
+            level = OversizedZstdLevel;
+        }
+
         var records = Block.Span[..Length];
         var plainSize = RecordBatchHeader.HeaderBytes + Length;
         var start = output.Length;

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 
@@ -76,6 +77,11 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
             case ErrorCode.MessageTooLarge when batch.Count > 1 && !batch.IsCompleted:
                 BatchSplitter.Split(sender, queue, batch);
                 return;
+            case ErrorCode.MessageTooLarge when sender.Settings.CompressesOversizedRecords && !batch.IsOversized:
+                var tooLarge = new CallFailure(result.ErrorCode, $"{queue.Topic}-{queue.Index}: {Describe(batch, result)}");
+                batch.IsOversized = true;
+                Retry(queue, batch, tooLarge, backOff: false);
+                return;
         }
 
         batch.MayBeWritten |= MayFollowAppend(result.ErrorCode);
@@ -124,8 +130,9 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
     {
         if (result.ErrorCode == ErrorCode.MessageTooLarge)
         {
+            var codec = batch.IsOversized ? CompressionType.Zstd : sender.Settings.Compression;
             return $"MESSAGE_TOO_LARGE: a record of {batch.Length} bytes "
-                + $"({batch.SentBytes} bytes as a batch with compression {sender.Settings.Compression}) exceeds "
+                + $"({batch.SentBytes} bytes as a batch with compression {codec}) exceeds "
                 + "max.message.bytes of the topic or message.max.bytes of the broker";
         }
 

@@ -47,6 +47,9 @@ internal sealed record ProducerSettings
 
     public CompressionType Compression { get; init; }
 
+    /// <summary>Whether a record that the broker finds too large is sent once more with strong compression.</summary>
+    public bool CompressesOversizedRecords { get; init; }
+
     public int CompressionLevel { get; init; } = CompressionLevels.Default;
 
     /// <inheritdoc cref="ProducerOptions.VerifyScheduleTopics"/>

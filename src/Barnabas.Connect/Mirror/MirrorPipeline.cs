@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Barnabas.Client;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Mirror.Config;
 using Barnabas.Connect.Mirror.Copying;
 using Barnabas.Connect.Mirror.Groups;

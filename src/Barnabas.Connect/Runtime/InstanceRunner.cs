@@ -6,6 +6,7 @@ namespace Barnabas.Connect.Runtime;
 internal sealed class InstanceRunner(KafkaClients clients, IConnector connector, InstanceLimits limits, ConnectLog log)
 {
     private volatile TransactionWriter? _writer;
+    private bool _hasSeenStateTopic;
 
     /// <summary>The host name and process ID of this instance.</summary>
     public static string InstanceName { get; } = $"{Environment.MachineName}:{Environment.ProcessId}";
@@ -65,14 +66,19 @@ internal sealed class InstanceRunner(KafkaClients clients, IConnector connector,
     /// </summary>
     private async Task RunMembershipAsync(Admin admin, CancellationToken cancellationToken)
     {
-        await StateTopic.EnsureAsync(admin, clients, cancellationToken);
+        await ThrowIfRemovedAsync(admin, cancellationToken);
+        var topicId = await StateTopic.EnsureAsync(admin, clients, cancellationToken);
+        await using var watch = new StateTopicWatch(admin, clients, topicId, limits);
+        _hasSeenStateTopic = true;
         await using var election = new Election(clients);
-        await election.WaitAsync(OnStandby, cancellationToken);
+        using var lost = CancellationTokenSource.CreateLinkedTokenSource(election.Lost, watch.Changed);
+        using var standing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, watch.Changed);
+        await election.WaitAsync(OnStandby, standing.Token);
         connector.Report(InstancePhase.Starting);
 
         // A shutdown stops the source immediately, but leaves Kafka some time for the last commit.
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, election.Lost);
-        using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(election.Lost);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lost.Token);
+        using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(lost.Token);
         await using var grace = cancellationToken.Register(() => abandoning.CancelAfter(limits.ShutdownMs));
         await using var writer = _writer = await TransactionWriter.StartAsync(clients, abandoning.Token);
         await using var state = new StateReader(clients);
@@ -80,7 +86,7 @@ internal sealed class InstanceRunner(KafkaClients clients, IConnector connector,
         {
             await connector.RunActiveAsync(admin, writer, state, stopping.Token);
         }
-        catch (Exception ending) when (ending is not BarnabasException && !writer.IsBroken && !election.Lost.IsCancellationRequested)
+        catch (Exception ending) when (ending is not BarnabasException && !writer.IsBroken && !lost.IsCancellationRequested)
         {
             if (ending is OperationCanceledException)
             {
@@ -95,6 +101,17 @@ internal sealed class InstanceRunner(KafkaClients clients, IConnector connector,
             abandoning.CancelAfter(limits.ShutdownMs);
             await writer.StoreStatusAsync(connector.SerializeStatus()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
+        }
+    }
+
+    // Creating the topic again would revive what the operator has removed, without its positions.
+    private async Task ThrowIfRemovedAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        if (_hasSeenStateTopic && clients.Kind.EndsWithStateTopic
+            && await TopicLookup.FindAsync(admin, clients.StateTopic, cancellationToken) is null)
+        {
+            throw new ConnectException($"The state topic {clients.StateTopic} was deleted, which removes the {clients.Kind.Noun}. "
+                + $"If that was not intended, start {clients.Kind.StartOver}.");
         }
     }
 

@@ -39,7 +39,8 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
 
         // Records that are unsent at disposal belong to an aborted transaction, and are read from the source again.
         return new ProducerCore(
-            options.ToConnectionSettings() with { OnDataLoss = _ => { } }, options.ToSettings(), kind.AllowsAutoCreation);
+            options.ToConnectionSettings() with { OnDataLoss = _ => { } },
+            options.ToSettings() with { CompressesOversizedRecords = kind.CompressesOversizedRecords }, kind.AllowsAutoCreation);
     }
 
     /// <summary>Creates a producer without a transactional ID, which does not disturb the active instance.</summary>

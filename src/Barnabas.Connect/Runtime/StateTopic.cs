@@ -23,9 +23,9 @@ internal static class StateTopic
         ["min.cleanable.dirty.ratio"] = "0.1", ["max.message.bytes"] = "4194304", ["unclean.leader.election.enable"] = "false",
     };
 
-    /// <summary>Creates the state topic if necessary.</summary>
+    /// <summary>Creates the state topic if necessary, and returns its ID.</summary>
     /// <exception cref="ConnectException">The existing topic could lose the state, or would allow two active instances.</exception>
-    public static async Task EnsureAsync(Admin admin, KafkaClients clients, CancellationToken cancellationToken)
+    public static async Task<Uuid> EnsureAsync(Admin admin, KafkaClients clients, CancellationToken cancellationToken)
     {
         var topic = await TopicLookup.FindOrCreateAsync(admin, new(clients.StateTopic, 1) { Configs = Configs }, cancellationToken);
         if (topic.Info.Partitions.Count != 1 || topic.CleanupPolicy != "compact")
@@ -35,6 +35,8 @@ internal static class StateTopic
                 + $"cleanup.policy={topic.CleanupPolicy}, but needs 1 partition and cleanup.policy=compact. "
                 + $"Correct the policy, or start {clients.Kind.StartOver}.");
         }
+
+        return topic.Info.Id;
     }
 
     /// <summary>Returns the sorted names of the captures or mirrors whose state topics are among these topics.</summary>

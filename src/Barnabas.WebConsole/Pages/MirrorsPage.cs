@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.WebConsole.Ui;
@@ -21,12 +22,25 @@ internal static class MirrorsPage
         {
             Command = visit.Format(new ShellCommand("mirror create", "dr").With("--from", "HOST:9092").With("--topics", "orders")),
         };
-        if (mirrors.Count == 0)
+        var copies = await visit.RequireAsync(
+            new("the mirrors in copy mode", "Describe on the topics"), token => CopyMirrors.ReadAsync(visit.Admin, token));
+        if (mirrors.Count + copies.Reports.Count + copies.Unreadable.Count == 0)
         {
             return new Page("Mirrors", [empty]);
         }
 
-        var lines = mirrors.SelectMany(mirror => mirror.GetLines()).ToList();
+        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        List<MirrorStatusLine> lines =
+        [
+            .. mirrors.SelectMany(mirror => mirror.GetLines()),
+            .. copies.Reports.SelectMany(copy => copy.GetLines(nowMs, ms => Figures.Duration(ms / 1000.0))),
+            .. copies.Unreadable.Select(copy =>
+                new MirrorStatusLine(copy.Name, null, MirrorStatusLine.Remark, null, null, $"its state is unknown: {copy.Reason}")),
+        ];
+
+        // A copy has the name of its source topic only without a prefix.
+        var targets = copies.Reports.SelectMany(copy => copy.Stored.Topics, (copy, topic) => (Key: (copy.Name, topic.Name), topic.Target))
+            .ToLookup(each => each.Key, each => each.Target);
         var sources = new Grid(
             "Sources", ["Mirror", "State", "Source", "Patterns", Column.Number("Topics")],
             [
@@ -35,10 +49,16 @@ internal static class MirrorsPage
                     mirror.Name, FormatState(mirror.State), Cell.Code(mirror.Definition.Source),
                     Cell.Code(mirror.Definition.Find(MirrorKeys.Topics)), Figures.Count(mirror.Topics.Count),
                 ]),
+                .. copies.Reports.Select(Cell[] (copy) =>
+                [
+                    copy.Name, FormatState(copy.GetState(nowMs)), Cell.Code(copy.Stored.Source), Cell.Code(copy.Stored.Patterns),
+                    Figures.Count(copy.Stored.Topics.Count),
+                ]),
             ]);
         var topics = new Listing<MirrorStatusLine>(
             visit, "mirror topics", lines.Where(line => line.Topic is not null).OrderBy(line => line.Note is null), line => line.Topic!,
-            new("Topic", line => (line.State == MirrorStatusLine.Skipped ? new Cell(line.Topic!) : Links.Topic(line.Topic!)) with
+            new("Topic", line => (line.State == MirrorStatusLine.Skipped ? new Cell(line.Topic!)
+                : Links.Topic(targets[(line.Mirror, line.Topic!)].FirstOrDefault(line.Topic!))) with
             {
                 Detail = line.Note,
             }, line => line.Topic),

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Producing;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Mirror.Config;

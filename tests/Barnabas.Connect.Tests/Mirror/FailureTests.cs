@@ -2,6 +2,8 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Connect.Mirror;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -162,15 +164,99 @@ public sealed class FailureTests
     {
         await using var rig = await MirrorRig.StartAsync();
         await rig.West.CreateAsync("orders", 1, "max.message.bytes=1000");
-        await rig.East.WriteAsync("orders", ["1", new string('x', 1000), "3"]);
+        var large = Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(1500));
+        await rig.East.WriteAsync("orders", ["1", large, "3"]);
         await rig.East.WriteAsync("other", ["a"]);
         var mirror = rig.Run();
         await mirror.UntilFailed("orders", "max.message.bytes");
         await mirror.UntilMirroring("other");
         await rig.West.ConfigureAsync("orders", "max.message.bytes", "10000");
         await mirror.UntilCopied(4);
-        Assert.Equal(
-            ($"1 {new string('x', 1000)} 3", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
+        Assert.Equal(($"1 {large} 3", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
+    }
+
+    [Fact]
+    public async Task Created_topics_accept_what_the_source_has_accepted()
+    {
+        var lenient = KeyValuePair.Create("log.message.timestamp.after.max.ms", $"{long.MaxValue}");
+        var strict = KeyValuePair.Create("log.message.timestamp.before.max.ms", "3600000");
+        await using var rig = new MirrorRig(await StartAsync(null, lenient), await StartAsync(null, strict));
+        var large = new string('x', 2_000_000);
+        await using (var producer = new Producer<string?, string?>(
+            new ProducerOptions { BootstrapServers = rig.East.Bootstrap, Compression = Compression.Gzip }))
+        {
+            await producer.SendAsync("large", null, "before");
+            await producer.SendAsync("large", null, large);
+            await producer.SendAsync("large", null, "after");
+        }
+
+        await rig.East.SendAsync(
+            new("times", "k", "future") { Timestamp = DateTimeOffset.UtcNow.AddDays(2) },
+            new("times", "k", "past") { Timestamp = DateTimeOffset.UtcNow.AddDays(-2) });
+        await rig.East.SendAsync(new("users", null, "keyless"), new("users", "k", "keyed"));
+        await rig.East.ConfigureAsync("users", "cleanup.policy", "compact");
+        var mirror = rig.Run();
+        await mirror.Until(status => status.Totals.Records == 6 || status.Topics.Any(topic => topic.Phase == MirrorPhase.Failed));
+        Assert.All(mirror.Status.Topics, topic => Assert.NotEqual(MirrorPhase.Failed, topic.Phase));
+        Assert.True(await rig.West.ReadTextAsync("large") == $"before {large} after");
+        Assert.Equal(("future past", "keyed"), (await rig.West.ReadTextAsync("times"), await rig.West.ReadTextAsync("users")));
+        await mirror.Until(_ => mirror.Find("users")?.Note == "left out 1 record without a key, as compaction would");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Source_partition_without_a_leader_has_an_unknown_lag()
+    {
+        await using var source = await Broker.EmbeddedCluster.StartAsync();
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = source.BootstrapServers });
+        await admin.Topics.CreateAsync(new NewTopic("orders") { ReplicaAssignment = [[1], [2]] });
+        await using var rig = await MirrorRig.StartAsync();
+        rig.Limits = rig.Limits with { SourceTimeoutMs = 2000 };
+        var mirror = rig.Run(MirrorRig.GetSettings(rig.East, rig.West) with
+        {
+            Source = new Dictionary<string, string> { ["bootstrap.servers"] = source.BootstrapServers },
+            Groups = new("groups", null),
+        });
+        await mirror.UntilMirroring("orders");
+        await source.StopAsync(2);
+        await mirror.Until(status => status.Phase == MirrorPhase.Mirroring && mirror.Find("orders") is
+            { Phase: MirrorPhase.Retrying, Lag: null, BehindMs: > 0, Note: "partition 1 of the source has no available leader" });
+        await source.RestartAsync(2);
+        await mirror.UntilMirroring("orders");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Deletion_of_the_state_topic_ends_the_active_instance_and_its_standby()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["1"]);
+        var active = rig.Run();
+        await active.UntilCopied(1);
+        var standby = rig.Run();
+        await standby.Until(status => status.Phase == MirrorPhase.Standby);
+        await rig.West.Admin.Topics.DeleteAsync("_mirror.dr");
+        Assert.Contains("_mirror.dr was deleted", await active.UntilExited());
+        Assert.Contains("_mirror.dr was deleted", await standby.UntilExited());
+        Assert.DoesNotContain(await rig.West.Admin.Topics.ListAsync(), topic => topic.Name == "_mirror.dr");
+    }
+
+    [Fact]
+    public async Task Diagnosis_reports_a_failed_topic_and_a_mirror_without_instances()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        await rig.East.WriteAsync("orders", ["1"]);
+        var mirror = rig.Run();
+        await mirror.UntilMirroring("orders");
+        Assert.Empty(await DiagnoseAsync());
+        await rig.East.Admin.Topics.DeleteAsync("orders");
+        await mirror.UntilFailed("orders", "the source topic was deleted");
+        Assert.StartsWith("mirror dr has stopped copying orders: the source topic was deleted", Assert.Single(await DiagnoseAsync()));
+        await mirror.StopAsync();
+        Assert.StartsWith("mirror dr has no running instance", Assert.Single(await DiagnoseAsync()));
+
+        async Task<IEnumerable<string>> DiagnoseAsync() =>
+            (await CopyMirrorDiagnosis.RunAsync(rig.West.Admin, default)).Select(finding => finding.Message);
     }
 
     [Fact]

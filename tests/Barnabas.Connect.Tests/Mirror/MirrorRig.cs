@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Mirror.Config;
 using Barnabas.Connect.Runtime;

@@ -6,6 +6,7 @@ using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Connect.Runtime;
 using Barnabas.Protocol.Mirroring;
 using MirrorReport = Barnabas.Connect.Mirror.MirrorReport;
 
@@ -28,7 +29,7 @@ internal static class MirrorStatusCommands
             }
 
             copies.ForEach(copy => table.Add(
-                copy.Name, copy.Status.Source, CopyStatus.GetState(copy), copy.Status.Topics.Count, copy.Status.Patterns));
+                copy.Name, copy.Status.Source, copy.GetState(WallClock.NowMs), copy.Status.Topics.Count, copy.Status.Patterns));
             table.Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
         });
     }
@@ -43,7 +44,11 @@ internal static class MirrorStatusCommands
         return AdminCommand.Create("status", Description, [name, partitions, format], async (admin, parsed, token) =>
         {
             var (mirrors, copies) = await DescribeBothModesAsync(admin, parsed, parsed.GetValue(name), token).ConfigureAwait(false);
-            List<MirrorStatusLine> lines = [.. mirrors.SelectMany(mirror => mirror.GetLines()), .. copies.SelectMany(CopyStatus.GetLines)];
+            List<MirrorStatusLine> lines =
+            [
+                .. mirrors.SelectMany(mirror => mirror.GetLines()),
+                .. copies.SelectMany(copy => copy.GetLines(WallClock.NowMs, ms => FormatDuration(ms))),
+            ];
             if (parsed.GetValue(partitions) && mirrors.Count == 0 && copies.Count > 0)
             {
                 throw new ArgumentException("a mirror in copy mode reports only whole topics; remove --partitions");

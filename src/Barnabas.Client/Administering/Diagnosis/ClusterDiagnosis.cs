@@ -68,6 +68,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
             (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each).RunAsync(cancellationToken))),
             (ThrottleDiagnosis.About, WithSnapshot(each => ThrottleDiagnosis.RunAsync(admin, each, cancellationToken))),
             ("mirrors", () => MirrorDiagnosis.RunAsync(admin, cancellationToken)),
+            ("mirrors", () => CopyMirrorDiagnosis.RunAsync(admin, cancellationToken)),
         ];
         (string About, Func<Task<List<Finding>>> Run)[] workloadChecks =
         [

@@ -21,6 +21,9 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
 
     public CopiedTopic Topic => topic;
 
+    /// <summary>The position with which this object was created.</summary>
+    public StoredPosition Initial => stored;
+
     public int Index => index;
 
     /// <summary>The next source offset to copy.</summary>
@@ -37,6 +40,12 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
 
     /// <summary>The source offsets that are not copied, or null until the source has reported its end.</summary>
     public long? Lag => _sourceEnd.Offset < 0 ? null : Math.Max(0, _sourceEnd.Offset - Offset);
+
+    /// <summary>When the source last reported its end, in Unix milliseconds, or 0.</summary>
+    public long ConfirmedMs => _sourceEnd.TimeMs;
+
+    /// <summary>Whether the source had no leader for the partition at the last lookup.</summary>
+    public bool IsOffline { get; set; }
 
     /// <summary>The read whose data is current, or null while the topic is stopped.</summary>
     public PartitionRun? Run { get; set; }

@@ -1,4 +1,7 @@
+using Barnabas.Base.Text;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Mirror.State;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Connect.Mirror.Copying;
 
@@ -8,7 +11,26 @@ namespace Barnabas.Connect.Mirror.Copying;
 /// <param name="SourceId">The ID of the source topic, encoded likewise.</param>
 /// <param name="TargetId">The ID of the target topic, encoded likewise.</param>
 /// <param name="DeleteRetentionMs">The source's <c>delete.retention.ms</c>, or null if the topic is not compacted.</param>
-internal sealed record TopicRoute(byte[] SourceCluster, byte[] TargetCluster, byte[] SourceId, byte[] TargetId, long? DeleteRetentionMs);
+internal sealed record TopicRoute(byte[] SourceCluster, byte[] TargetCluster, byte[] SourceId, byte[] TargetId, long? DeleteRetentionMs)
+{
+    /// <summary>The encoded IDs that the target topic had in other clusters, which its older copies name.</summary>
+    public byte[][] FormerTargetIds { get; init; } = [];
+
+    /// <summary>Whether both topics are compacted, so that the target rejects a record without a key, and the source discards it.</summary>
+    public bool OmitsKeyless { get; init; }
+
+    /// <summary>Returns the source offset of a record of the target topic, or -1 if the record is not a copy from this source.</summary>
+    public long FindOrigin(RecordHeaderReader headers)
+    {
+        var origin = OriginHeader.FindOffset(headers, TargetId, SourceCluster);
+        for (var i = 0; origin < 0 && i < FormerTargetIds.Length; i++)
+        {
+            origin = OriginHeader.FindOffset(headers, FormerTargetIds[i], SourceCluster);
+        }
+
+        return origin;
+    }
+}
 
 /// <summary>One selected topic of the source. Owned by the session's loop; the session's other tasks read it.</summary>
 internal sealed class CopiedTopic(string name, string target)
@@ -43,15 +65,39 @@ internal sealed class CopiedTopic(string name, string target)
     /// <summary>Whether the target topic was deleted, so that the open transaction must not be committed. Any thread may set it.</summary>
     public bool IsReplaced { get => _isReplaced; set => _isReplaced = value; }
 
-    /// <summary>Returns the status. Without the source, the lag is unknown, and the time behind counts from the last contact.</summary>
-    public TopicStatus GetStatus(long nowMs, bool hasSource)
+    /// <summary>The number of records without a key that this session has left out.</summary>
+    public long KeylessCount { get; set; }
+
+    /// <summary>
+    /// Returns the status. The lag is known only if the source has confirmed every partition's end recently. Otherwise, the time behind
+    /// counts from the last confirmation.
+    /// </summary>
+    /// <param name="nowMs">The current time in Unix milliseconds.</param>
+    /// <param name="hasSource">Whether the source responds.</param>
+    /// <param name="maxAgeMs">The age at which a confirmation no longer counts.</param>
+    public TopicStatus GetStatus(long nowMs, bool hasSource, long maxAgeMs)
     {
         var failure = Problem ?? Entry?.Failure?.Reason;
-        var phase = failure is not null ? MirrorPhase.Failed : Route is null ? MirrorPhase.Starting : MirrorPhase.Mirroring;
+        var silent = Array.Find(Partitions, each => each.IsOffline || (each.Lag is not null && nowMs - each.ConfirmedMs > maxAgeMs));
+        var (phase, note) = (failure, Route, silent) switch
+        {
+            (not null, _, _) => (MirrorPhase.Failed, failure),
+            (_, null, _) => (MirrorPhase.Starting, null),
+            (_, _, not null) when hasSource => (MirrorPhase.Retrying, $"partition {silent.Index} of the source has no available leader"),
+            _ => (MirrorPhase.Mirroring, DescribeOmissions()),
+        };
         var isKnown = hasSource && phase == MirrorPhase.Mirroring && Array.TrueForAll(Partitions, partition => partition.Lag is not null);
         var behindMs = Partitions.Max(each => isKnown && each.Lag == 0 ? 0 : (long?)Math.Max(0, nowMs - each.CaughtUpMs));
-        return new TopicStatus(
-            name, target, phase, isKnown ? Partitions.Sum(partition => partition.Lag) : null, behindMs,
-            failure ?? (HasOtherWriters ? "group offsets are not translated, because the target topic has other writers" : null));
+        return new TopicStatus(name, target, phase, isKnown ? Partitions.Sum(partition => partition.Lag) : null, behindMs, note);
+    }
+
+    private string? DescribeOmissions()
+    {
+        if (HasOtherWriters)
+        {
+            return "group offsets are not translated, because the target topic has other writers";
+        }
+
+        return KeylessCount == 0 ? null : $"left out {Plural.Format(KeylessCount, "record")} without a key, as compaction would";
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Mirror.State;
 using Barnabas.Connect.Runtime;
 
@@ -119,7 +120,10 @@ internal sealed class MirrorCommitter(
     private Measurement Measure()
     {
         var (hasSource, nowMs) = (pipeline.Status.Phase == MirrorPhase.Mirroring, WallClock.NowMs);
-        return new([.. topics.Select(each => each.GetStatus(nowMs, hasSource)).OrderBy(each => each.Name, StringComparer.Ordinal)], nowMs);
+        var maxAgeMs = (2L * pipeline.Limits.DiscoveryIntervalMs) + pipeline.Limits.SourceTimeoutMs;
+        return new(
+            [.. topics.Select(each => each.GetStatus(nowMs, hasSource, maxAgeMs)).OrderBy(each => each.Name, StringComparer.Ordinal)],
+            nowMs);
     }
 
     private sealed record Measurement(IReadOnlyList<TopicStatus> Topics, long TimeMs);

@@ -13,9 +13,6 @@ namespace Barnabas.Connect.Mirror.Copying;
 /// </summary>
 internal sealed class MirrorSession : IAsyncDisposable
 {
-    // A record may fit the source's limit only because its producer compressed it.
-    private const string SizeRemedy = "; raise that limit in the target or with target.KEY in the file, or set target.compression.type";
-
     private readonly ConcurrentQueue<object> _inbox = new();
     private readonly Signal _signal = new();
     private readonly MirrorPipeline _pipeline;
@@ -270,7 +267,14 @@ internal sealed class MirrorSession : IAsyncDisposable
         try
         {
             Committer.Add(partition);
+            var keylessBefore = topic.KeylessCount;
             await _copier.CopyAsync(partition, fetched.Batches);
+            if (topic.KeylessCount > keylessBefore)
+            {
+                _pipeline.Log.Warning($"The compacted topic {topic.Name} has records without a key before offset {partition.Offset} of "
+                    + $"partition {partition.Index}. They are left out, as compaction would remove them.");
+            }
+
             partition.ObserveEnd(fetched.End, fetched.TimeMs);
         }
         catch (UnreadableBatchException unreadable)
@@ -290,8 +294,16 @@ internal sealed class MirrorSession : IAsyncDisposable
             or ErrorCode.UnsupportedCompressionType
         && Topics.Values.FirstOrDefault(topic => topic.Target == target) is { } rejected
             ? Reject(rejected, $"the target rejects a record: {(_writer.RecordFailure?.Message ?? failure.Message).TrimEnd('.')}"
-                + (failure.Error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge ? SizeRemedy : ""))
+                + GetRemedy(failure.Error))
             : null;
+
+    private static string GetRemedy(ErrorCode error) => error switch
+    {
+        ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge => "; raise that limit in the target, or with target.KEY in the file",
+        ErrorCode.InvalidTimestamp => "; raise message.timestamp.after.max.ms and message.timestamp.before.max.ms of the target topic",
+        ErrorCode.InvalidRecord => "; if the record has no key, set cleanup.policy=delete on the target topic",
+        _ => "",
+    };
 
     private TargetTopicException Reject(CopiedTopic topic, string reason) =>
         new(topic.Name, new Rejection(reason, Environment.TickCount64 + _pipeline.Limits.TopicRetryMs));

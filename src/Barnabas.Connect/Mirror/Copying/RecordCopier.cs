@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Browsing;
 using Barnabas.Client.Consuming.Fetching;
 using Barnabas.Client.Producing;
@@ -83,6 +84,12 @@ internal sealed class RecordCopier : IDisposable
 
     private bool Visit(in RecordView record)
     {
+        if (_route.OmitsKeyless && !record.Key.HasValue)
+        {
+            _partition.Topic.KeylessCount++;
+            return true;
+        }
+
         _headers.Reset();
         var count = 1;
         var origin = default(OriginHeader);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Mirror.Copying;
 using Barnabas.Connect.Mirror.State;
 using Barnabas.Connect.Mirror.Topics;

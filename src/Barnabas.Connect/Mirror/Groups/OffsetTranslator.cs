@@ -1,7 +1,7 @@
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Browsing;
 using Barnabas.Connect.Mirror.Copying;
 using Barnabas.Connect.Mirror.State;
-using Barnabas.Connect.Mirror.Topics;
 
 namespace Barnabas.Connect.Mirror.Groups;
 
@@ -35,7 +35,7 @@ internal sealed class OffsetTranslator(TargetLog log, TopicRoute route)
         // An application that writes a record back to its topic repeats a valid header, with an origin that is out of order.
         bool IsCopy(in RecordView record)
         {
-            var origin = OriginHeader.FindOffset(record.Headers, route.TargetId, route.SourceCluster);
+            var origin = route.FindOrigin(record.Headers);
             (foreign, lastOrigin) = origin > lastOrigin ? (null, origin) : ((long?)record.Offset, lastOrigin);
             return foreign is null;
         }
@@ -66,7 +66,7 @@ internal sealed class OffsetTranslator(TargetLog log, TopicRoute route)
 
             bool Visit(in RecordView record)
             {
-                var isBefore = OriginHeader.FindOffset(record.Headers, route.TargetId, route.SourceCluster) < origin;
+                var isBefore = route.FindOrigin(record.Headers) < origin;
                 (lastBefore, found) = isBefore ? (record.Offset, found) : (lastBefore, record.Offset);
                 return isBefore;
             }

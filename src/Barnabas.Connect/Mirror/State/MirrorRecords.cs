@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Barnabas.Client.Administering.Copying;
 
 namespace Barnabas.Connect.Mirror.State;
 
@@ -27,6 +28,15 @@ internal sealed record StoredTopic(string Target, string SourceId, IReadOnlyList
     public string? TargetId { get; init; }
 
     public StoredFailure? Failure { get; init; }
+
+    /// <summary>The ID of the cluster that has the target topic, or null if the entry is older than this field.</summary>
+    public string? TargetCluster { get; init; }
+
+    /// <summary>The IDs that the target topic had in the clusters from which it was mirrored exactly, or null.</summary>
+    public IReadOnlyList<string>? FormerTargetIds { get; init; }
+
+    /// <summary>Identifies the latest promotion of the target topic that the positions account for, or null.</summary>
+    public string? Promotion { get; init; }
 }
 
 /// <summary>The entry of one partition.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Mirror.State;

@@ -1,7 +1,10 @@
 using System.Globalization;
+using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Browsing;
+using Barnabas.Connect.Mirror.Copying;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Mirror.Topics;
@@ -18,30 +21,63 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
     private static readonly string[] EffectiveKeys =
         ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms"];
 
-    // Older brokers do not know these keys, so only an override of the source topic is copied.
-    private static readonly string[] OverrideKeys = ["compression.type", "message.timestamp.after.max.ms"];
+    // The source may have accepted its records under other limits than it has now. Brokers before Kafka 3.6 do not know these keys.
+    private static readonly string[] TimestampKeys = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
 
     /// <summary>Returns a topic, or null if it does not exist.</summary>
     public Task<ConfiguredTopic?> FindAsync(string name, CancellationToken cancellationToken) =>
         TopicLookup.FindAsync(admin, name, cancellationToken).At(ClusterCalls.Target);
 
     /// <summary>Returns the target of a source topic, which is created if necessary.</summary>
-    public Task<ConfiguredTopic> FindOrCreateAsync(string name, ConfiguredTopic source, CancellationToken cancellationToken)
+    public async Task<ConfiguredTopic> FindOrCreateAsync(string name, ConfiguredTopic source, CancellationToken cancellationToken)
     {
         var configs = source.Configs.Where(entry => entry.Value is not null
-                && (EffectiveKeys.Contains(entry.Name) || (OverrideKeys.Contains(entry.Name) && entry.Source == ConfigSource.Topic)))
+                && (EffectiveKeys.Contains(entry.Name) || entry is { Name: "compression.type", Source: ConfigSource.Topic }))
             .ToDictionary(entry => entry.Name, entry => entry.Value!);
         configs["message.timestamp.type"] = "CreateTime";
         configs["max.message.bytes"] =
             int.CreateSaturating((long)source.MaxMessageBytes + HeaderAllowanceBytes).ToString(CultureInfo.InvariantCulture);
         var wanted = new NewTopic(name, source.Info.Partitions.Count, replicationFactor) { Configs = configs };
-        return TopicLookup.FindOrCreateAsync(admin, wanted, cancellationToken).At(ClusterCalls.Target);
+        var unlimited = TimestampKeys.Select(key => KeyValuePair.Create(key, long.MaxValue.ToString(CultureInfo.InvariantCulture)));
+        try
+        {
+            return await CreateAsync(wanted with { Configs = configs.Concat(unlimited).ToDictionary() });
+        }
+        catch (BarnabasException rejected) when (rejected.Error is ErrorCode.InvalidConfig or ErrorCode.PolicyViolation)
+        {
+            return await CreateAsync(wanted);
+        }
+
+        Task<ConfiguredTopic> CreateAsync(NewTopic topic) =>
+            TopicLookup.FindOrCreateAsync(admin, topic, cancellationToken).At(ClusterCalls.Target);
     }
 
     /// <summary>Adds partitions if the topic has fewer than this many.</summary>
     public Task GrowAsync(TopicInfo topic, int partitions, CancellationToken cancellationToken) => topic.Partitions.Count < partitions
         ? admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).At(ClusterCalls.Target)
         : Task.CompletedTask;
+
+    /// <summary>Returns each partition's range, and the highest source offset among its copies or -1.</summary>
+    public async Task<List<(OffsetRange Range, long LastOrigin)>> FindLastCopiesAsync(
+        TopicInfo topic, TopicRoute route, CancellationToken cancellationToken)
+    {
+        using var log = new TargetLog(admin, topic);
+        List<(OffsetRange, long)> found = [];
+        foreach (var range in await log.GetRangesAsync(cancellationToken).At(ClusterCalls.Target))
+        {
+            var lastOrigin = -1L;
+            await log.SearchBackwardAsync(range, Visit, () => lastOrigin >= 0, cancellationToken).At(ClusterCalls.Target);
+            found.Add((range, lastOrigin));
+
+            bool Visit(in RecordView record)
+            {
+                lastOrigin = Math.Max(lastOrigin, route.FindOrigin(record.Headers));
+                return true;
+            }
+        }
+
+        return found;
+    }
 
     /// <summary>Returns whether a mirror has copied one of the first or last records of a partition from a cluster.</summary>
     /// <param name="topic">The target topic.</param>

@@ -2,6 +2,7 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Connect.Mirror.Copying;
 using Barnabas.Connect.Mirror.State;
@@ -180,6 +181,12 @@ internal sealed class TopicDiscovery(
             .At(ClusterCalls.Source);
         session.Post(() =>
         {
+            var measured = partitions.Select(each => each.Partition).ToHashSet();
+            foreach (var partition in session.Topics.Values.SelectMany(topic => topic.Partitions))
+            {
+                partition.IsOffline = partition.Run is not null && !measured.Contains(partition);
+            }
+
             foreach (var (name, partition) in partitions.Where(each => each.Partition.Run is not null))
             {
                 partition.ObserveEnd(ends[name].Offset, timeMs);

@@ -113,6 +113,19 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
         }
 
         var target = await targets.FindOrCreateAsync(topic.Target, source, cancellationToken);
+        var promoted = new PromotedTarget(target);
+        if (promoted.IsReadOnly)
+        {
+            session.Post(() => session.Stop(topic, "the target topic is read-only; promote it with 'barnabas mirror promote'"));
+            return;
+        }
+
+        if (topic.Route is null && promoted.IsNewerThan(entry, clusters.Target))
+        {
+            await AdoptAsync(topic, source, target, promoted, cancellationToken);
+            return;
+        }
+
         var resumes = IsCurrentTarget(topic, target.Info);
         if (resumes ? entry.SourceId != $"{source.Info.Id}" || entry.Failure is not null : topic.Route is not null)
         {
@@ -120,10 +133,7 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             return;
         }
 
-        var route = new TopicRoute(
-            OriginHeader.Encode(clusters.Source), OriginHeader.Encode(clusters.Target), OriginHeader.Encode($"{source.Info.Id}"),
-            OriginHeader.Encode($"{target.Info.Id}"),
-            source.IsCompacted ? long.Parse(source.Find("delete.retention.ms") ?? "86400000", CultureInfo.InvariantCulture) : null);
+        var route = CreateRoute(source, target, resumes ? entry.FormerTargetIds : null);
         if (await FindObstacleAsync(entry, target, route, resumes, cancellationToken) is { } obstacle)
         {
             session.Post(() => session.Stop(topic, obstacle));
@@ -140,7 +150,14 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             if (!resumes)
             {
                 session.RemovePartitions(topic);
-                session.Store(topic, entry with { SourceId = $"{source.Info.Id}", TargetId = $"{target.Info.Id}", Failure = null });
+                session.Store(topic, new StoredTopic(entry.Target, $"{source.Info.Id}", entry.Lineage)
+                {
+                    TargetId = $"{target.Info.Id}", TargetCluster = clusters.Target, Promotion = promoted.Promotion,
+                });
+            }
+            else if (topic.Entry!.TargetCluster is null)
+            {
+                session.Store(topic, topic.Entry with { TargetCluster = clusters.Target });
             }
 
             // Records of a new partition that the source has already deleted are missing, like those of any other partition.
@@ -152,6 +169,37 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             }
         });
     }
+
+    /// <summary>Stores the positions after the copies of a promoted topic. The next round resumes the topic.</summary>
+    private async Task AdoptAsync(
+        CopiedTopic topic, ConfiguredTopic source, ConfiguredTopic target, PromotedTarget promoted, CancellationToken cancellationToken)
+    {
+        var entry = promoted.Adopt(topic.Entry!, clusters.Target);
+        var copies = await targets.FindLastCopiesAsync(target.Info, CreateRoute(source, target, entry.FormerTargetIds), cancellationToken);
+        var starts = await GetStartsAsync(topic.Name, source.Info.Partitions.Count, cancellationToken);
+        var positions = starts.Select((start, index) =>
+        {
+            var (range, lastOrigin) = index < copies.Count ? copies[index] : (default, -1);
+            return promoted.Realign(topic.Partitions.ElementAtOrDefault(index)?.Initial, range, lastOrigin, start);
+        }).ToList();
+        session.Post(() =>
+        {
+            session.RemovePartitions(topic);
+            session.AddPartitions(topic, positions);
+            session.Store(topic, entry);
+            session.NeedsDiscovery.Set();
+            pipeline.Log.Information($"The target topic {topic.Target} was promoted. The mirror continues after its last copies.");
+        });
+    }
+
+    private TopicRoute CreateRoute(ConfiguredTopic source, ConfiguredTopic target, IReadOnlyList<string>? formerTargetIds) => new(
+        OriginHeader.Encode(clusters.Source), OriginHeader.Encode(clusters.Target), OriginHeader.Encode($"{source.Info.Id}"),
+        OriginHeader.Encode($"{target.Info.Id}"),
+        source.IsCompacted ? long.Parse(source.Find("delete.retention.ms") ?? "86400000", CultureInfo.InvariantCulture) : null)
+    {
+        FormerTargetIds = [.. (formerTargetIds ?? []).Select(OriginHeader.Encode)],
+        OmitsKeyless = source.IsCompacted && target.IsCompacted,
+    };
 
     private async Task<string?> FindObstacleAsync(
         StoredTopic entry, ConfiguredTopic target, TopicRoute route, bool resumes, CancellationToken cancellationToken)

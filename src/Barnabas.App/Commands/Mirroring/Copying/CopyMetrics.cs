@@ -1,4 +1,5 @@
 using Barnabas.Broker.Metrics.Prometheus;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Runtime;
 
@@ -14,7 +15,7 @@ internal static class CopyMetrics
         text.Begin(Prefix + "state", MetricKind.Gauge, "1 for the current state of this instance, and 0 for the others.");
         foreach (var phase in Enum.GetValues<MirrorPhase>())
         {
-            text.Add(MetricLabels.Create(("mirror", name), ("state", CopyStatus.GetName(phase))), phase == status.Phase ? 1 : 0);
+            text.Add(MetricLabels.Create(("mirror", name), ("state", CopyReport.GetName(phase))), phase == status.Phase ? 1 : 0);
         }
 
         Add("records_total", status.Totals.Records, "Records that the target has committed.");

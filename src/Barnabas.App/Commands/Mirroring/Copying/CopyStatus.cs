@@ -2,16 +2,14 @@ using System.CommandLine;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
 using Barnabas.Base;
-using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Connect;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Runtime;
-using MirrorStatusLine = Barnabas.Client.Administering.Mirroring.MirrorStatusLine;
 
 namespace Barnabas.App.Commands.Mirroring.Copying;
 
-/// <summary>Finds the mirrors in copy mode that write to a cluster, and describes them in the terms of exact mode. Stateless.</summary>
+/// <summary>Finds the mirrors in copy mode that write to a cluster. Stateless.</summary>
 internal static class CopyStatus
 {
     /// <summary>Returns the sorted names of the mirrors.</summary>
@@ -45,45 +43,5 @@ internal static class CopyStatus
         }
 
         return reports;
-    }
-
-    /// <summary>Returns the name of a phase in the status, in <c>/health</c> and in the metrics.</summary>
-    public static string GetName(MirrorPhase phase) => phase.ToString().ToLowerInvariant();
-
-    /// <summary>Returns the state of the whole mirror, which is <c>failed</c> if one of its topics has failed.</summary>
-    public static string GetState(MirrorReport report) =>
-        GetName(report.Status.Topics.Any(topic => topic.Phase == MirrorPhase.Failed) ? MirrorPhase.Failed : report.Status.Phase);
-
-    /// <summary>Returns the lines for the topics, followed by those about the whole mirror.</summary>
-    public static IEnumerable<MirrorStatusLine> GetLines(MirrorReport report)
-    {
-        var (status, nowMs) = (report.Status, WallClock.NowMs);
-        foreach (var topic in status.GetTopics(nowMs))
-        {
-            yield return new(report.Name, topic.Name, GetName(topic.Phase), topic.Lag, topic.BehindMs, topic.Note);
-        }
-
-        yield return Describe(
-            GetName(status.Phase),
-            $"copy mode{(status.Source is [_, ..] ? $" from {status.Source}" : "")}, "
-            + $"{Plural.Format(report.Instances, "instance")} running");
-        if (status.GroupsSyncedMs is { } syncedMs)
-        {
-            yield return Describe(MirrorStatusLine.Remark, $"group offsets were translated {FormatAge(syncedMs)} ago");
-        }
-
-        if (status.GroupsError is { } groupsError)
-        {
-            yield return Describe(MirrorStatusLine.Remark, $"some group offsets are not translated: {groupsError}");
-        }
-
-        if (status is { LastError: { } error, LastErrorMs: { } errorMs })
-        {
-            yield return Describe(MirrorStatusLine.Remark, $"the last error was {FormatAge(errorMs)} ago: {error}");
-        }
-
-        MirrorStatusLine Describe(string state, string note) => new(report.Name, null, state, null, null, note.ReplaceLineEndings(" "));
-
-        string? FormatAge(long timeMs) => MirrorStatusCommands.FormatDuration(Math.Max(0, nowMs - timeMs));
     }
 }

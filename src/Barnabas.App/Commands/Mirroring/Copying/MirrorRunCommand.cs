@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Connectors;
 using Barnabas.App.Start;
+using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect;
 using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Mirror.Config;
@@ -43,7 +44,7 @@ internal static class MirrorRunCommand
     }
 
     private static (bool IsHealthy, string State) GetHealth(MirrorStatus status) =>
-        status.Phase == MirrorPhase.Mirroring && status.Topics.Any(topic => topic.Phase == MirrorPhase.Failed)
+        status.Phase == MirrorPhase.Mirroring && status.Topics.Any(topic => topic.Phase is MirrorPhase.Failed or MirrorPhase.Retrying)
             ? (false, "degraded")
-            : (status.Phase is MirrorPhase.Mirroring or MirrorPhase.Standby, CopyStatus.GetName(status.Phase));
+            : (status.Phase is MirrorPhase.Mirroring or MirrorPhase.Standby, CopyReport.GetName(status.Phase));
 }

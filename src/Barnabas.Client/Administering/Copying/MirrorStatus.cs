@@ -1,4 +1,4 @@
-namespace Barnabas.Connect.Mirror;
+namespace Barnabas.Client.Administering.Copying;
 
 /// <summary>What an instance of a mirror, or one of its topics, is doing.</summary>
 internal enum MirrorPhase
@@ -20,10 +20,10 @@ internal enum MirrorPhase
 /// <summary>The status of one topic.</summary>
 /// <param name="Name">The name at the source.</param>
 /// <param name="Target">The name at the target.</param>
-/// <param name="Phase">Starting, mirroring or failed.</param>
+/// <param name="Phase">Starting, mirroring, retrying or failed.</param>
 /// <param name="Lag">The source offsets that are not copied, including transaction markers, or null if that is unknown.</param>
 /// <param name="BehindMs">The time since the mirror last had every record of the source, or null if it never had.</param>
-/// <param name="Note">The reason for a failure, or why group offsets are not translated.</param>
+/// <param name="Note">Why the topic does not advance, or what is not copied.</param>
 internal sealed record TopicStatus(
     string Name, string Target, MirrorPhase Phase, long? Lag = null, long? BehindMs = null, string? Note = null);
 
