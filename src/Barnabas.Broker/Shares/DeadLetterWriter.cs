@@ -13,8 +13,8 @@ namespace Barnabas.Broker.Shares;
 
 /// <summary>
 /// Writes the dead letters of share partitions with acks=all. As in Kafka, letters are dropped if their topic is not set up for them. While
-/// a valid topic is unavailable or rejects them, they are retried for as long as this broker leads their source. Owned by a background loop;
-/// any thread may call <see cref="Write"/>.
+/// a valid topic is unavailable or rejects them, they are retried for as long as this broker leads their source. Owned by a background
+/// loop; any thread may call <see cref="Write"/>.
 /// </summary>
 internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerConnections brokers, Func<bool> isStopped)
 {

@@ -183,7 +183,7 @@ public sealed class FailureTests
         await using var rig = new MirrorRig(await StartAsync(null, lenient), await StartAsync(null, strict));
         var large = new string('x', 2_000_000);
         await using (var producer = new Producer<string?, string?>(
-            new ProducerOptions { BootstrapServers = rig.East.Bootstrap, Compression = Compression.Gzip }))
+            new ProducerOptions { BootstrapServers = rig.East.Bootstrap, Compression = Protocol.Records.CompressionType.Gzip }))
         {
             await producer.SendAsync("large", null, "before");
             await producer.SendAsync("large", null, large);

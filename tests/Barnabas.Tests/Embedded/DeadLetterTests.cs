@@ -33,8 +33,8 @@ public sealed class DeadLetterTests : IAsyncLifetime
         _cluster = await EmbeddedCluster.StartAsync(options: new EmbeddedClusterOptions
         {
             LogOutput = _log,
-            Config = ScheduleBroker.Parse("share.coordinator.state.topic.num.partitions=1 super.users=User:ANONYMOUS "
-                + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            Config = ScheduleBroker.Parse("share.coordinator.state.topic.num.partitions=1 offsets.topic.num.partitions=1 "
+                + "super.users=User:ANONYMOUS authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
         });
         _admin = new Admin(new AdminOptions { BootstrapServers = _cluster.BootstrapServers });
         await _admin.Cluster.SetFeatureAsync("share.version", 2);
@@ -47,7 +47,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         Configure(_leader, "g", ("errors.deadletterqueue.topic.name", Letters), ("errors.deadletterqueue.copy.record.enable", "true"));
         var topicId = _leader.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "jobs" }] }, 12).Topics[0].TopicId;
         Polling.Until(() => GetOffset(_leader, "jobs") == 0);
-        Initialize(_leader, "g", topicId, 0);
+        await _admin.ShareGroups.SetOffsetsAsync("g", new Dictionary<TopicPartition, long> { [new("jobs", 0)] = 0 });
         _member = new ShareSessionClient(_cluster.GetPort(1), "g", "a", topicId);
     }
 

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Messages;
@@ -117,13 +118,15 @@ public sealed class ShareKeyTests
     [Fact]
     public async Task Start_offset_beyond_the_log_end_is_reported_until_a_fetch_discards_it()
     {
-        await using var broker = await ConfiguredBroker.Start($"{OnePartition} offsets.topic.num.partitions=1");
-        var topic = broker.Create("t");
-        await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.Broker.BootstrapServers });
-        await admin.ShareGroups.SetOffsetsAsync("g", new Dictionary<TopicPartition, long> { [new("t", 0)] = 10 });
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions { Config = Schedules.ScheduleBroker.Parse($"{OnePartition} offsets.topic.num.partitions=1") });
+        using var connection = new WireClient(broker.Port);
+        var topic = CreateTopic(connection, "lost");
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.BootstrapServers });
+        await admin.ShareGroups.SetOffsetsAsync("g", new Dictionary<TopicPartition, long> { [new("lost", 0)] = 10 });
         var diagnosis = new ClusterDiagnosis(admin);
-        Assert.Contains("t-0 (offset 10, end 0)", Assert.Single(await diagnosis.CheckGroupsAsync(default)).Message);
-        using var member = new ShareSessionClient(broker.Broker.Port, "g", "a", topic);
+        Assert.Contains("lost-0 (offset 10, end 0)", Assert.Single(await diagnosis.CheckGroupsAsync(default)).Message);
+        using var member = new ShareSessionClient(broker.Port, "g", "a", topic);
         member.Fetch(request => request.MaxWaitMs = 0);
         var findings = -1;
         await Polling.Until(() => findings == 0, async Task () => findings = (await diagnosis.CheckGroupsAsync(default)).Count);

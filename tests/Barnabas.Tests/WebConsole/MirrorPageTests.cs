@@ -1,3 +1,4 @@
+using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Tests.App.Commands;
 using Barnabas.Tests.App.Commands.Mirroring;
@@ -7,6 +8,26 @@ namespace Barnabas.Tests.WebConsole;
 [Trait("Category", "Slow")]
 public sealed class MirrorPageTests
 {
+    [Fact]
+    public async Task Page_and_overview_show_a_mirror_in_copy_mode()
+    {
+        await using var console = await TestConsole.StartAsync([]);
+        using var browser = console.CreateBrowser();
+        await console.Admin.Topics.CreateAsync(new NewTopic("_mirror.copy"));
+        var options = new ProducerOptions { BootstrapServers = console.Brokers };
+        await using (var producer = new Producer<string, string>(options))
+        {
+            await producer.SendAsync("_mirror.copy", "status", """
+                {"phase":"Mirroring","instance":"host:1","source":"east:9092","patterns":"orders","measuredMs":1,
+                "topics":[{"name":"orders","target":"east.orders","phase":"Mirroring","lag":0,"behindMs":0}]}
+                """);
+        }
+
+        var page = await browser.GetUntilAsync("mirrors", "0 instances running");
+        Assert.Equal(["copy", "stopped", "east:9092", "orders", "1"], page.Rows[0]);
+        await browser.GetUntilAsync("", "mirror copy has no running instance");
+    }
+
     [Fact]
     public async Task Page_shows_lag_and_failures_and_mirror_topics_are_marked()
     {

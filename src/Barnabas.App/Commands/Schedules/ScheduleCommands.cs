@@ -61,7 +61,8 @@ internal static class ScheduleCommands
                 : $"topic {schedule.Name} already exists; its schedule settings are applied, and it releases records to {schedule.Target}");
             if (!created.Contains(schedule.Name))
             {
-                (await admin.Schedules.CompareWithTargetAsync(schedule, token).ConfigureAwait(false)).ForEach(text => ErrorOutput.Report(text));
+                var differences = await admin.Schedules.CompareWithTargetAsync(schedule, token).ConfigureAwait(false);
+                differences.ForEach(text => ErrorOutput.Report(text));
             }
         });
     }

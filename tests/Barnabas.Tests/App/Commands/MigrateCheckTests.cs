@@ -56,7 +56,8 @@ public sealed class MigrateCheckTests(CommandShell shell)
     {
         var result = await shell.CallAsync($"migrate check {shell.Save($"{Loopback}{key}={value}")} -o json");
         Assert.Equal(blocks, GetFindings(result, "blocker").Any(finding => finding.Contains(key, StringComparison.Ordinal)));
-        var running = RunningConfigCheck.Run(1, [new(key, value, Barnabas.Client.Administering.ConfigSource.File, null, false, true)], null);
+        var entry = new ConfigEntry(key, value, Barnabas.Client.Administering.ConfigSource.File, null, IsSecret: false, IsReadOnly: true);
+        var running = RunningConfigCheck.Run(1, [entry], node: null);
         Assert.Equal(blocks, running.Any(finding => finding.Severity == Severity.Blocker));
     }
 

@@ -31,10 +31,12 @@ internal sealed class ShareFixture : IDisposable
     private MetadataImage _image = MetadataImage.Empty;
 
     /// <summary>Creates a topic with one batch of this many records, and initializes the group's state.</summary>
-    public ShareFixture(int records = 4, long startOffset = 0, ShareCoordinatorConfig? config = null, int maxSessions = 100)
+    public ShareFixture(
+        int records = 4, long startOffset = 0, ShareCoordinatorConfig? config = null, int maxSessions = 100, int segmentBytes = 500)
     {
-        Topic = Logs.Add("t", "cleanup.policy=compact,delete", "retention.ms=-1", "max.message.bytes=4000000");
-        StateLog = Logs.Add("state", "cleanup.policy=delete");
+        var segments = $"internal.segment.bytes={segmentBytes}";
+        Topic = Logs.Add("t", "cleanup.policy=compact,delete", "retention.ms=-1", "max.message.bytes=4000000", segments);
+        StateLog = Logs.Add("state", "cleanup.policy=delete", segments);
         Key = new SharePartitionKey(Group, Topic.TopicId, 0);
         Publish(Records.Topic("t", Topic.TopicId), Records.Partition(Topic.TopicId, 0));
         var coordinator = new ShareCoordinator(config ?? new ShareCoordinatorConfig(), StateLog.Shard.Loop, () => _image);

@@ -111,7 +111,7 @@ public sealed class ShareLoadingTests
     public void Huge_batch_is_acquired_in_parts_whose_state_can_be_stored()
     {
         const int Count = 60_000;
-        using var share = new ShareFixture(records: Count, config: new ShareCoordinatorConfig(UpdatesPerSnapshot: 0));
+        using var share = new ShareFixture(Count, config: new ShareCoordinatorConfig(UpdatesPerSnapshot: 0), segmentBytes: 8 << 20);
         for (var first = 0; first < Count;)
         {
             var acquired = share.Fetch("a").Result!.Split('-', '#').Select(int.Parse).ToArray();
