@@ -156,6 +156,23 @@ internal sealed class MySqlServer : IDisposable
         process?.WaitForExit();
     }
 
+    /// <summary>Copies the files of the stopped server for <see cref="Restore"/>, and starts the server again.</summary>
+    public void Backup()
+    {
+        Kill();
+        Run("cp", ["-R", DataFolder, DataFolder + ".backup"]);
+        Start();
+    }
+
+    /// <summary>Restarts the server with the files of <see cref="Backup"/>.</summary>
+    public void Restore()
+    {
+        Kill();
+        Directory.Delete(DataFolder, recursive: true);
+        Directory.Move(DataFolder + ".backup", DataFolder);
+        Start();
+    }
+
     /// <summary>Suspends the server with SIGSTOP. Its connections stay open.</summary>
     public void Freeze() => Run("sh", ["-c", $"kill -STOP {_process!.Id}"]);
 

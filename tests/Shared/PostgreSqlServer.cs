@@ -55,6 +55,8 @@ internal sealed class PostgreSqlServer : IDisposable
 
     public int Port { get; } = Ports.Take();
 
+    private string BackupFolder => _folder + ".backup";
+
     /// <summary>
     /// Returns the folder of PostgreSQL's programs, or null. POSTGRESQL_HOME selects an installation. Debian keeps the programs off the
     /// PATH, in one folder per version.
@@ -95,6 +97,23 @@ internal sealed class PostgreSqlServer : IDisposable
         Start();
     }
 
+    /// <summary>Copies the files of the stopped server for <see cref="Restore"/>, and starts the server again.</summary>
+    public void Backup()
+    {
+        Run("pg_ctl", "stop", "-D", _folder, "-m", "fast", "-w");
+        Run("/bin/cp", "-Rp", _folder, BackupFolder);
+        Start();
+    }
+
+    /// <summary>Restarts the server with the files of <see cref="Backup"/>, on the same timeline.</summary>
+    public void Restore()
+    {
+        Run("pg_ctl", "stop", "-D", _folder, "-m", "immediate", "-w");
+        Directory.Delete(_folder, recursive: true);
+        Directory.Move(BackupFolder, _folder);
+        Start();
+    }
+
     public void Dispose()
     {
         AppDomain.CurrentDomain.ProcessExit -= OnProcessExit;
@@ -103,9 +122,9 @@ internal sealed class PostgreSqlServer : IDisposable
             Run("pg_ctl", "stop", "-D", _folder, "-m", "immediate", "-w");
         }
 
-        if (Directory.Exists(_folder))
+        foreach (var folder in new[] { _folder, BackupFolder }.Where(Directory.Exists))
         {
-            Directory.Delete(_folder, recursive: true);
+            Directory.Delete(folder, recursive: true);
         }
     }
 
@@ -120,7 +139,7 @@ internal sealed class PostgreSqlServer : IDisposable
 
     private string Run(string program, params string[] arguments)
     {
-        using var process = Programs.Start(new ProcessStartInfo(Path.Join(_programs, program), arguments)
+        using var process = Programs.Start(new ProcessStartInfo(Path.Combine(_programs, program), arguments)
         {
             // PostgreSQL does not run as root. Its package creates this account, which may be unable to enter the current folder.
             UserName = Environment.IsPrivilegedProcess ? User : "", WorkingDirectory = Path.GetTempPath(),

@@ -11,7 +11,13 @@ internal static class PropertiesFile
     /// <summary>Returns the last entry of each key with its value trimmed, as Kafka's clients do.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="ArgumentException">The file is not a properties file.</exception>
-    public static List<PropertyEntry> Read(string path)
+    public static List<PropertyEntry> Read(string path) =>
+        [.. ReadAll(path).GroupBy(entry => entry.Key).Select(group => group.Last()).OrderBy(entry => entry.Line)];
+
+    /// <summary>Returns every entry with its value trimmed, including those that a later line overrides.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <exception cref="ArgumentException">The file is not a properties file.</exception>
+    public static List<PropertyEntry> ReadAll(string path)
     {
         List<PropertyEntry> entries;
         try
@@ -30,8 +36,7 @@ internal static class PropertiesFile
                 $"{path} is a key or a certificate; specify a properties file with lines such as ssl.certificate.location={path}");
         }
 
-        return [.. entries.GroupBy(entry => entry.Key).Select(group => group.Last()).OrderBy(entry => entry.Line)
-            .Select(entry => entry with { Value = entry.Value.Trim() })];
+        return entries.ConvertAll(entry => entry with { Value = entry.Value.Trim() });
     }
 
     /// <summary>Applies the entries of a file.</summary>

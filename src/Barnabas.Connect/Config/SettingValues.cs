@@ -16,8 +16,10 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
     public IEnumerable<string> Keys => entries.Keys;
 
     /// <summary>Returns the entries of a file.</summary>
+    /// <param name="file">The file.</param>
+    /// <param name="keepsRepeatedKeys">True to return every line of a key rather than its last.</param>
     /// <exception cref="ConnectException">The file is missing, unreadable or malformed.</exception>
-    public static List<PropertyEntry> ReadFile(string file)
+    public static List<PropertyEntry> ReadFile(string file, bool keepsRepeatedKeys = false)
     {
         if (file.Length == 0)
         {
@@ -26,7 +28,7 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
 
         try
         {
-            return PropertiesFile.Read(file);
+            return keepsRepeatedKeys ? PropertiesFile.ReadAll(file) : PropertiesFile.Read(file);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -75,7 +75,8 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
         return options;
     }
 
-    private ConsumerOptions ConfigureConsumer()
+    /// <summary>Returns the options of a consumer without a group, which reads committed records.</summary>
+    public ConsumerOptions ConfigureConsumer()
     {
         var options = Configure(new ConsumerOptions
         {

@@ -90,7 +90,42 @@ public sealed class SettingsFileTests : IDisposable
         Assert.Equal("lz4", settings.Kafka["compression.type"]);
     }
 
+    [Fact]
+    public void Default_lines_of_Canal_are_ignored_and_leave_the_format_open()
+    {
+        const string Lines = """
+            canal.instance.filter.druid.ddl = true
+            canal.mq.flatMessage = true
+            kafka.retries = 0
+            kafka.kerberos.enable = false
+            kafka.kerberos.krb5.file = krb5.conf
+            kafka.kerberos.jaas.file = jaas.conf
+            kafka.max.in.flight.requests.per.connection = 1
+            rabbitmq.host =
+
+            """;
+        var settings = Load(Lines);
+        Assert.True(settings.IsFormatAmbiguous);
+        Assert.Equal(["bootstrap.servers", "max.in.flight.requests.per.connection"], settings.Kafka.Keys);
+        Assert.Contains(settings.Warnings, warning => warning.Contains("canal.mq.flatMessage has no effect; set format=canal"));
+
+        settings = Load(Lines + "format=canal\nsnapshot=once");
+        Assert.Equal((false, SnapshotMode.Once), (settings.IsFormatAmbiguous, settings.Snapshot));
+        Assert.DoesNotContain(settings.Warnings, warning => warning.Contains("flatMessage"));
+    }
+
+    [Fact]
+    public void Every_unsupported_line_is_reported_with_its_replacement() => Assert.Equal(
+        ["use columns.exclude", "use tables.exclude", "use source.slot", "list the other columns in columns.exclude"],
+        Assert.Throws<ConnectException>(() => Load("column.exclude.list=a\ntable.exclude.list=b\nslot.name=c\ncolumn.include.list=d"))
+            .Message.Split(Environment.NewLine).Select(line => line.Split("; ")[^1]));
+
     [Theory]
+    [InlineData("columns.exclude=a.b.c\ncolumns.exclude=a.b.d", "line 5: columns.exclude replaces line 4")]
+    [InlineData("tables.exclude=a.b\ntables.exclude=", "line 5: tables.exclude replaces line 4")]
+    [InlineData("column.mask.with.4.chars=a.b.c", "list the columns in columns.exclude")]
+    [InlineData("kafka.kerberos.enable=true", "Kerberos is not supported")]
+    [InlineData("canal.mq.flatMessage=false", "protobuf format is not supported")]
     [InlineData("column.exclude=a.b.c", "line 4: the setting column.exclude is unknown; did you mean columns.exclude?")]
     [InlineData("canal.mq.partitionhash=a", "did you mean canal.mq.partitionHash?")]
     [InlineData("bootstrap.servers=a:1", "did you mean kafka.bootstrap.servers?")]

@@ -64,6 +64,9 @@ public sealed class AuthorizationTests
         await rig.Control.RequestSnapshotAsync(["db.a"], default);
         await capture.Until(status => status is { Phase: CapturePhase.Streaming, Totals.SnapshotRows: 2 });
         await rig.StopAsync(capture);
+        capture = await rig.RunCaughtUp(database);
+        Assert.Contains(capture.Warnings, warning => warning.Contains("Read on the data topics"));
+        await rig.StopAsync(capture);
         await rig.Control.ResetAsync(database, "snapshot", default);
         await rig.UntilReport(report => report?.Instances == 0);
         await rig.Control.DeleteAsync(database, execute: true, default);

@@ -109,7 +109,7 @@ internal sealed class PipelineRig : IAsyncDisposable
     {
         CommitIntervalMs = 10, IdleIntervalMs = 20, DiscoveryIntervalMs = 20, MinBackoffMs = 5, MaxBackoffMs = 20, SplitAfterMs = 600_000,
         ViewLifetimeMs = 600_000, StatusIntervalMs = 600_000, ShutdownMs = 30_000, StallMs = 600_000,
-        ViewWaitMs = 600_000,
+        ViewWaitMs = 600_000, StreamWaitMs = 600_000,
     };
 
     public static async Task<PipelineRig> StartAsync(params KeyValuePair<string, string>[] config)

@@ -32,6 +32,9 @@ internal sealed class ScriptedDatabase : ISource
     /// <summary>Runs before a view is opened. If it returns false, the tables are busy.</summary>
     public Func<bool>? BeforeView { get; set; }
 
+    /// <summary>Runs after a view has its contents, and before the pipeline receives it.</summary>
+    public Func<Task>? AfterView { get; set; }
+
     /// <summary>Runs before the server's objects are created or deleted.</summary>
     public Func<Task>? BeforeObjectsChange { get; set; }
 
@@ -91,9 +94,16 @@ internal sealed class ScriptedDatabase : ISource
     public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<Table>>([.. _contents.Tables.Keys.Select(Describe)]);
 
-    public SourcePosition ParsePosition(string text) => new Count(int.Parse(text, CultureInfo.InvariantCulture));
+    public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<CatalogObject>>([new CatalogObject(new TableName("db", "a"), ObjectKind.Table)]);
 
-    public async Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken)
+    public SourcePosition ParsePosition(string text, string? fingerprint = null) =>
+        new Count(int.Parse(text, CultureInfo.InvariantCulture));
+
+    public Task<SourceCheckpoint> InitializeAsync(CancellationToken cancellationToken) => ResetAsync(null, null, cancellationToken);
+
+    public async Task<SourceCheckpoint> ResetAsync(
+        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken)
     {
         await (BeforeObjectsChange?.Invoke() ?? Task.CompletedTask);
         return new SourceCheckpoint("scripted", position ?? new Count(End), new Dictionary<string, byte[]>());
@@ -108,7 +118,8 @@ internal sealed class ScriptedDatabase : ISource
             : Task.FromResult<ISourceSession>(new Session(this, ((Count)checkpoint.Position).Value));
     }
 
-    public async Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<string>> DeleteAsync(
+        bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken)
     {
         await (BeforeObjectsChange?.Invoke() ?? Task.CompletedTask);
         IsDeleted |= execute;
@@ -145,6 +156,8 @@ internal sealed class ScriptedDatabase : ISource
 
         public override bool Contains(SourcePosition other) => value >= ((Count)other).Value;
 
+        public override bool ContainsTransaction(string transactionId) => value >= int.Parse(transactionId[1..], provider: null);
+
         public override string ToString() => $"{value}";
     }
 
@@ -179,16 +192,21 @@ internal sealed class ScriptedDatabase : ISource
         public Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken) =>
             Task.FromResult<IReadOnlyList<TableName>>([.. database._contents.Tables.Keys.Select(name => new TableName("db", name))]);
 
-        public Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
+        public Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
+            Task.FromResult<IReadOnlyList<Table>>([.. tables.Select(table => Describe(table.Name))]);
+
+        public async Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
         {
             if (database.BeforeView?.Invoke() == false)
             {
-                return Task.FromResult<ISnapshotView?>(null);
+                return null;
             }
 
+            var view = new View(database, database._contents);
             Interlocked.Increment(ref database._openViews);
             Interlocked.Increment(ref database._views);
-            return Task.FromResult<ISnapshotView?>(new View(database, database._contents));
+            await (database.AfterView?.Invoke() ?? Task.CompletedTask);
+            return view;
         }
 
         public Task<long?> GetRetainedBytesAsync(CancellationToken cancellationToken) =>
@@ -202,6 +220,7 @@ internal sealed class ScriptedDatabase : ISource
             Before = step.Kind is ChangeKind.Update or ChangeKind.Delete ? CreateRow(step.Id, "before") : null,
             After = step.Kind is ChangeKind.Update or ChangeKind.Insert ? CreateRow(step.Id, step.Value) : null,
             Ddl = DdlKind.CreateTable, Sql = step.Kind == ChangeKind.Ddl ? step.Value : null,
+            MayHaveExisted = step.Value.Contains("if not exists", StringComparison.Ordinal),
         };
     }
 

@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 using static Barnabas.Connect.Tests.Pipeline.ScriptedDatabase;
@@ -162,7 +163,7 @@ public sealed class SnapshotTests
     public async Task Snapshot_never_reads_only_requested_tables()
     {
         await using var rig = await PipelineRig.StartAsync();
-        rig.Settings = rig.Settings with { TakesSnapshots = false };
+        rig.Settings = rig.Settings with { Snapshot = SnapshotMode.Never };
         _database.Load("a", 1);
         _database.Load("b", 5);
         var capture = await rig.RunCaughtUp(_database);
@@ -172,6 +173,40 @@ public sealed class SnapshotTests
         await rig.Control.RequestSnapshotAsync(["db.a"], default);
         await rig.Run(_database).Until(status => status is { Sequence: >= 4, Snapshot.TablesPending: 0 });
         Assert.Equal("c2 t r1 r2", await rig.ReadTextAsync());
+    }
+
+    [Fact]
+    public async Task Delete_from_a_table_without_a_key_waits_for_its_snapshot_and_the_lag_shows_it()
+    {
+        await using var rig = await PipelineRig.StartAsync();
+        rig.Limits = rig.Limits with { SplitAfterBytes = 1, StreamWaitMs = 1 };
+        _database.Load("log", 2);
+        var resume = new TaskCompletionSource();
+        _database.BeforeRow = (id, cancellationToken) => id == 2 ? resume.Task.WaitAsync(cancellationToken) : Task.CompletedTask;
+        var capture = rig.Run(_database);
+        await capture.Until(status => status.Snapshot.Rows == 1);
+        _database.Commit(new Step(ChangeKind.Delete, "log", 2));
+        await capture.Until(status => status.LagMs > 100);
+        resume.SetResult();
+        await capture.UntilCaughtUp(_database);
+        Assert.Equal("r1 r2 d2 -", await rig.ReadTextAsync());
+    }
+
+    [Fact]
+    public async Task View_that_the_stream_overtakes_while_it_opens_is_not_read()
+    {
+        await using var rig = await PipelineRig.StartAsync();
+        rig.Limits = rig.Limits with { StreamWaitMs = 1 };
+        _database.Load("a", 1);
+        var opened = new TaskCompletionSource();
+        _database.AfterView = () => opened.Task;
+        var capture = rig.Run(_database);
+        await capture.Until(_ => _database.Views == 1);
+        _database.Commit(new Step(ChangeKind.Update, "a", 1, "new"));
+        await capture.Until(status => status.Position == "1");
+        opened.SetResult();
+        await capture.UntilCaughtUp(_database);
+        await rig.AssertReplayEquals(_database, "a");
     }
 
     private void FailOnceBefore(int row) => _database.BeforeRow = (id, _) =>

@@ -53,7 +53,7 @@ public sealed class PublicationTests
     {
         using var database = new TestDatabase(Table);
         database.Settings = database.Settings with { Tables = new TableFilter("public.t") };
-        var checkpoint = await database.Source.InitializeAsync(null, default);
+        var checkpoint = await database.Source.InitializeAsync(default);
         database.Query(string.Format(sql, database.Slot));
         await using var first = await TestStream.StartAsync(database, checkpoint);
 
@@ -74,7 +74,7 @@ public sealed class PublicationTests
             CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE SCHEMA s;
             CREATE TABLE s.a PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1)
             """);
-        var checkpoint = await database.Source.InitializeAsync(null, default);
+        var checkpoint = await database.Source.InitializeAsync(default);
         database.Query("DROP TABLE s.a");
         await using var stream = await TestStream.StartAsync(database, checkpoint);
         async Task AssertEffect(string sql, string? warning, params string[] events)
@@ -112,7 +112,7 @@ public sealed class PublicationTests
     public async Task New_table_is_reported_as_incomplete_if_snapshots_are_off()
     {
         using var database = new TestDatabase(Table);
-        database.Settings = database.Settings with { TakesSnapshots = false };
+        database.Settings = database.Settings with { Snapshot = SnapshotMode.Never };
         await using var stream = await database.StartAsync();
         database.Query("CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)");
 
@@ -148,7 +148,8 @@ public sealed class PublicationTests
         Assert.Equal(rows.Select(row => $"Insert {row}"), stream.Run("INSERT INTO t VALUES (1, 1, 1), (2, 3, 4)"));
         Assert.Equal(rows.Select(row => $"Read {row}"), await stream.SnapshotAsync("t"));
         await stream.DisposeAsync();
-        Assert.Equal([$"replication slot {database.Slot}"], await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, default)));
+        Assert.Equal(
+            [$"replication slot {database.Slot}"], await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, null, default)));
         Assert.Equal(["theirs|t"], database.Query("SELECT pubname, tablename FROM pg_publication_tables"));
     }
 
@@ -156,16 +157,16 @@ public sealed class PublicationTests
     public async Task Delete_drops_the_slot_and_only_the_publication_that_the_capture_created()
     {
         using var database = new TestDatabase(Table);
-        await database.Source.InitializeAsync(null, default);
+        await database.Source.InitializeAsync(default);
         string[] objects = [$"replication slot {database.Slot}", $"publication {database.Slot}"];
 
-        Assert.Equal(objects, await database.Source.DeleteAsync(execute: false, default));
-        Assert.Equal(objects, await database.Source.DeleteAsync(execute: true, default));
+        Assert.Equal(objects, await database.Source.DeleteAsync(execute: false, null, default));
+        Assert.Equal(objects, await database.Source.DeleteAsync(execute: true, null, default));
         Assert.Empty(database.Query(
             $"SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots WHERE slot_name = '{database.Slot}'"));
         database.Query($"CREATE PUBLICATION {database.Slot}");
-        Assert.Empty(await database.Source.DeleteAsync(execute: true, default));
-        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(null, default));
+        Assert.Empty(await database.Source.DeleteAsync(execute: true, null, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(default));
         Assert.Equal(["1|0"], database.Query("SELECT count(*), (SELECT count(*) FROM pg_publication_rel) FROM pg_publication"));
     }
 }

@@ -40,7 +40,7 @@ public sealed class SlotTests
     public async Task Stalled_instance_responds_to_the_server_confirms_nothing_and_is_evicted_by_its_successor()
     {
         using var database = new TestDatabase(Table);
-        var checkpoint = await database.Source.InitializeAsync(null, default);
+        var checkpoint = await database.Source.InitializeAsync(default);
         await using var stalled = await TestStream.StartAsync(database, checkpoint);
         await using var view = await stalled.OpenViewAsync(new Capture.Rows.TableName("public", "t"));
         var resume = new TaskCompletionSource();
@@ -78,12 +78,12 @@ public sealed class SlotTests
     public async Task Slot_that_lacks_changes_stops_the_capture_until_it_is_reset(string sql, string problem)
     {
         using var database = new TestDatabase(Table);
-        var checkpoint = await database.Source.InitializeAsync(null, default);
+        var checkpoint = await database.Source.InitializeAsync(default);
         database.Query("INSERT INTO t VALUES (1)");
         database.Query(string.Format(sql, database.Slot));
 
         await AssertRejectedAsync(database, checkpoint, problem);
-        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(checkpoint.Position, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.ResetAsync(checkpoint.Position, null, default));
         await using var stream = await database.StartAsync();
         Assert.Equal(["Insert t (2, null)"], stream.Run("INSERT INTO t VALUES (2)"));
     }
@@ -92,14 +92,14 @@ public sealed class SlotTests
     public async Task Reset_to_a_position_skips_the_earlier_transactions_and_rejects_a_future_one()
     {
         using var database = new TestDatabase(Table);
-        await database.Source.InitializeAsync(null, default);
+        await database.Source.InitializeAsync(default);
         database.Query("INSERT INTO t VALUES (1)");
         var position = database.Source.ParsePosition(database.Query("SELECT pg_current_wal_flush_lsn()")[0]);
         database.Query("INSERT INTO t VALUES (2)");
 
         Assert.Throws<ConnectException>(() => database.Source.ParsePosition("0-1-29"));
-        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(LsnPosition.Parse("FF/0"), default));
-        await using var stream = await TestStream.StartAsync(database, await database.Source.InitializeAsync(position, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.ResetAsync(LsnPosition.Parse("FF/0"), null, default));
+        await using var stream = await TestStream.StartAsync(database, await database.Source.ResetAsync(position, null, default));
         Assert.Equal(["Insert t (2, null)"], stream.Run());
     }
 
@@ -112,7 +112,7 @@ public sealed class SlotTests
         stream.Run("INSERT INTO t VALUES (1)");
         database.Settings = database.Settings with { Tables = new TableFilter("public.other") };
 
-        var failure = await Assert.ThrowsAsync<SourceUnavailableException>(() => database.Source.InitializeAsync(null, default));
+        var failure = await Assert.ThrowsAsync<SourceUnavailableException>(() => database.Source.InitializeAsync(default));
 
         Assert.Contains("another capture with the same name", failure.Message);
         Assert.Equal(["Insert t (2, null)"], stream.Run("INSERT INTO t VALUES (2)"));
@@ -123,13 +123,13 @@ public sealed class SlotTests
     {
         using var owner = new TestDatabase(Table);
         using var database = new TestDatabase(Table);
-        var checkpoint = await owner.Source.InitializeAsync(null, default);
+        var checkpoint = await owner.Source.InitializeAsync(default);
         database.Settings = database.Settings with { Name = owner.Name };
 
         Assert.Contains(await database.Source.CheckAsync(default), finding => finding.Problem.Contains("belongs to another database"));
-        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(null, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(default));
         await AssertRejectedAsync(database, checkpoint, "belongs to system and database");
-        Assert.Empty(await database.Source.DeleteAsync(execute: true, default));
+        Assert.Empty(await database.Source.DeleteAsync(execute: true, null, default));
         Assert.Equal(owner.Name, ReadSlot(owner, "database"));
     }
 

@@ -61,7 +61,7 @@ public sealed class StreamTests
         using var database = new TestDatabase(
             "CREATE DOMAIN amount AS int; CREATE TABLE t (a int, b amount, c int, PRIMARY KEY (b, a)); "
                 + "ALTER TABLE t REPLICA IDENTITY FULL");
-        var checkpoint = await database.Source.InitializeAsync(null, default);
+        var checkpoint = await database.Source.InitializeAsync(default);
         database.Query("INSERT INTO t VALUES (1, 2, 3); ALTER TABLE t ADD d text DEFAULT 'x', DROP c; UPDATE t SET d = 'y';"
             + "ALTER TABLE t ALTER a TYPE numeric(3, 1); DELETE FROM t");
         database.Query("DROP TABLE t; DROP DOMAIN amount");
@@ -164,6 +164,7 @@ public sealed class StreamTests
             database.Settings = database.Settings with { Tables = new TableFilter(".*") };
             database.ChangeSource(source => source with { Publication = publication });
             database.Query($"TRUNCATE {table}");
+            await TestStream.RetryAsync(() => database.Source.DeleteAsync(execute: true, null, default));
             await using var stream = await database.StartAsync();
 
             Assert.Equal([name.Name], await stream.ListAsync());

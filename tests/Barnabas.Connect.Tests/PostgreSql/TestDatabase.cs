@@ -98,7 +98,7 @@ internal sealed class TestDatabase : IDisposable
 
     /// <summary>Prepares the server as a first start does, and starts to stream.</summary>
     public async Task<TestStream> StartAsync() =>
-        await TestStream.StartAsync(this, await TestStream.RetryAsync(() => Source.InitializeAsync(null, default)));
+        await TestStream.StartAsync(this, await TestStream.RetryAsync(() => Source.InitializeAsync(default)));
 
     /// <summary>Drops the slots, which would hold back the other tests' WAL.</summary>
     public void Dispose() =>

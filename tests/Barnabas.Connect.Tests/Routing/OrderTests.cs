@@ -73,7 +73,7 @@ public sealed class OrderTests
     {
         rig.Settings = rig.Settings with
         {
-            Format = format, Canal = routing, Tables = new TableFilter($@"{database}\..*"), TakesSnapshots = false,
+            Format = format, Canal = routing, Tables = new TableFilter($@"{database}\..*"), Snapshot = SnapshotMode.Never,
             Source = SourceUrl.Parse(server.Url, null) with { Password = MySqlServer.Password, ServerId = (uint)Ports.Take() },
         };
         var instance = rig.Run(new MySqlSource(rig.Settings));

@@ -36,6 +36,8 @@ internal static class CaptureStateCommands
             var plan = new Table("name", "position", "new position", "effect");
             plan.Add(settings.Name, report?.Status.Position, position, target switch
             {
+                Snapshot when settings.Format == CaptureFormat.Canal =>
+                    "each table gets a new snapshot, after a truncate event if all its rows are in one partition",
                 Snapshot => "each table gets a truncate event and a new snapshot",
                 Now => "pending changes are never published",
                 _ => "changes between the two positions are skipped or published again",
@@ -78,6 +80,13 @@ internal static class CaptureStateCommands
 
             // The plan comes first, so that nothing is deleted if it cannot be printed.
             AdminCommand.Print(plan, null);
+            if (settings.Source.Slot is { } slot && !objects.Contains($"replication slot {slot}"))
+            {
+                Console.Error.WriteLine(Terminal.Escape(
+                    $"The capture drops only a slot that it created. If the slot {slot} exists and has no other reader, it retains WAL "
+                    + $"until you run: SELECT pg_drop_replication_slot('{slot}')"));
+            }
+
             if (parsed.GetValue(execute))
             {
                 await control.DeleteAsync(source, execute: true, cancellationToken).ConfigureAwait(false);

@@ -17,6 +17,18 @@ internal enum DecimalHandling
     Double,
 }
 
+/// <summary>The values of <c>snapshot</c>.</summary>
+internal enum SnapshotMode
+{
+    /// <summary>Reads each new table, and reads a table again whenever its topic no longer matches it.</summary>
+    Initial,
+
+    /// <summary>Reads each new table, and warns in place of each later snapshot.</summary>
+    Once,
+
+    Never,
+}
+
 /// <summary>The settings of one capture. Immutable.</summary>
 internal sealed record CaptureSettings
 {
@@ -29,8 +41,13 @@ internal sealed record CaptureSettings
 
     public CaptureFormat Format { get; init; }
 
-    /// <summary>False for <c>snapshot=never</c>.</summary>
-    public bool TakesSnapshots { get; init; } = true;
+    /// <summary>True if the file has keys of Canal but no <c>format</c>, so that its consumers may expect either format.</summary>
+    public bool IsFormatAmbiguous { get; init; }
+
+    public SnapshotMode Snapshot { get; init; }
+
+    /// <summary>True if the capture reads the existing rows of a table that it has not captured before.</summary>
+    public bool TakesSnapshots => Snapshot != SnapshotMode.Never;
 
     public DecimalHandling DecimalHandling { get; init; }
 

@@ -26,16 +26,18 @@ internal static class SettingsFile
     public static CaptureSettings Load(string path, Func<string, string?>? environment = null)
     {
         List<string> warnings = [];
-        var entries = ReadEntries(path, warnings);
-        var values = new SettingValues(path, entries, environment ?? Environment.GetEnvironmentVariable);
+        var lines = SettingValues.ReadFile(path, keepsRepeatedKeys: true);
+        var values = new SettingValues(path, ReadEntries(path, lines, warnings), environment ?? Environment.GetEnvironmentVariable);
+        var format = values.Choose("format", ("debezium", CaptureFormat.Debezium), ("canal", CaptureFormat.Canal));
         return new CaptureSettings
         {
             Name = values.RequireName("shop"),
             Source = ReadSource(values),
             Tables = ReadFilter(values),
-            Format = values.Choose("format", ("debezium", CaptureFormat.Debezium), ("canal", CaptureFormat.Canal))
-                ?? CaptureFormat.Debezium,
-            TakesSnapshots = values.Choose("snapshot", ("initial", true), ("never", false)) ?? true,
+            Format = format ?? CaptureFormat.Debezium,
+            IsFormatAmbiguous = format is null && lines.Exists(line => line.Key.StartsWith("canal.", StringComparison.Ordinal)),
+            Snapshot = values.Choose(
+                "snapshot", ("initial", SnapshotMode.Initial), ("once", SnapshotMode.Once), ("never", SnapshotMode.Never)) ?? default,
             DecimalHandling = values.Choose(
                 "decimal.handling.mode", ("string", DecimalHandling.String), ("precise", DecimalHandling.Precise),
                 ("double", DecimalHandling.Double)) ?? DecimalHandling.String,
@@ -48,10 +50,13 @@ internal static class SettingsFile
         };
     }
 
-    private static Dictionary<string, PropertyEntry> ReadEntries(string path, List<string> warnings)
+    /// <summary>Returns the entries that have an effect. The exception lists every line that cannot be accepted.</summary>
+    private static Dictionary<string, PropertyEntry> ReadEntries(string path, List<PropertyEntry> lines, List<string> warnings)
     {
         Dictionary<string, PropertyEntry> entries = [];
-        foreach (var entry in SettingValues.ReadFile(path))
+        List<string> errors = [];
+        var isCanalFormat = lines.Exists(line => line.Key == "format" && line.Value.Equals("canal", StringComparison.OrdinalIgnoreCase));
+        foreach (var entry in lines)
         {
             var key = entry.Key switch
             {
@@ -60,45 +65,62 @@ internal static class SettingsFile
                 var other => other,
             };
             var place = $"{path}, line {entry.Line}";
-            if (Keys.Contains(key) || key.StartsWith(KafkaPrefix, StringComparison.Ordinal))
+            if (!Keys.Contains(key) && ForeignKeys.IsIgnored(entry) && FindNearest(key) is null)
             {
-                if (!entries.TryAdd(key, entry))
+                if (key != "canal.mq.flatMessage" || !isCanalFormat)
                 {
-                    throw new ConnectException($"{place}: {entry.Key} is another name for {entries[key].Key}; remove one of them");
+                    var remedy = entry.Value is "" or "false" || key.Contains(".filter.") ? null : ForeignKeys.FindRemedy(key);
+                    warnings.Add($"{place}: {key} has no effect{(remedy is null ? "" : $"; {remedy}")}");
                 }
+
+                continue;
             }
-            else if (DescribeUnknown(entry) is { } problem)
+
+            if (!Keys.Contains(key) && DescribeUnknown(entry) is { } problem)
             {
-                throw new ConnectException($"{place}: {problem}");
+                errors.Add($"{place}: {problem}");
+            }
+            else if (entries.TryGetValue(key, out var earlier) && earlier.Key != entry.Key)
+            {
+                errors.Add($"{place}: {entry.Key} is another name for {earlier.Key}; remove one of them");
             }
             else
             {
-                warnings.Add($"{place}: {key} has no effect");
+                // The last line of a key applies. For an exclusion, that would publish what the earlier line hides.
+                if (key is "tables" or "tables.exclude" or "columns.exclude" && entries.ContainsKey(key)
+                    && NamePattern.SplitList(earlier.Value).Except(NamePattern.SplitList(entry.Value)).Any())
+                {
+                    (key == "tables" ? warnings : errors).Add(
+                        $"{place}: {entry.Key} replaces line {earlier.Line}; write all patterns in one line, with commas");
+                }
+
+                entries[key] = entry;
             }
         }
 
-        return entries;
+        return errors.Count == 0 ? entries : throw new ConnectException(string.Join(Environment.NewLine, errors));
     }
 
-    /// <summary>Returns null for a key of Canal that is safe to ignore. Ignoring any other could publish excluded data.</summary>
+    private static string? FindNearest(string key) =>
+        NearestName.Find(key, [.. Keys, "canal.instance.filter.regex", "canal.instance.filter.black.regex"]);
+
+    /// <summary>Returns null for a client setting, which is validated later.</summary>
     private static string? DescribeUnknown(PropertyEntry entry)
     {
         var key = entry.Key;
-        if (NearestName.Find(key, [.. Keys, "canal.instance.filter.regex", "canal.instance.filter.black.regex"]) is { } nearest)
+        if (FindNearest(key) is { } nearest)
         {
             return $"the setting {key} is unknown; did you mean {nearest}?";
         }
 
-        if (key.StartsWith("canal.", StringComparison.Ordinal))
+        if (ForeignKeys.FindRemedy(key) is { } remedy)
         {
-            return key switch
-            {
-                "canal.mq.flatMessage" when entry.Value.Equals("false", StringComparison.OrdinalIgnoreCase) =>
-                    "Canal's protobuf format is not supported; remove canal.mq.flatMessage, and set format=canal for flat messages",
-                _ when key.StartsWith("canal.instance.filter.", StringComparison.Ordinal) && entry.Value is not ("" or "false") =>
-                    $"{key} is not supported; select the data with tables, tables.exclude and columns.exclude",
-                _ => null,
-            };
+            return $"{key} is not supported; {remedy}";
+        }
+
+        if (key.StartsWith(KafkaPrefix, StringComparison.Ordinal))
+        {
+            return null;
         }
 
         // A line without a value may be the rest of a password that an editor has wrapped.

@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Config;
 
 namespace Barnabas.Connect.Capture.Config;
@@ -9,16 +10,37 @@ namespace Barnabas.Connect.Capture.Config;
 /// <param name="excludedColumns">Patterns over <c>schema.table.column</c>.</param>
 internal sealed class TableFilter(string tables, string? excludedTables = null, string? excludedColumns = null)
 {
-    private readonly NamePattern[] _excludedTables = Parse("tables.exclude", excludedTables);
+    private FormerNames? _formerNames;
 
     public IReadOnlyList<NamePattern> Included { get; } = Parse("tables", tables);
 
+    public IReadOnlyList<NamePattern> ExcludedTables { get; } = Parse("tables.exclude", excludedTables);
+
     public IReadOnlyList<NamePattern> ExcludedColumns { get; } = Parse("columns.exclude", excludedColumns);
 
-    /// <summary>Returns true if the table is selected. The source itself omits the system schemas of its database.</summary>
-    public bool Includes(TableName table) => Matches(Included, table.ToString()) && !Matches(_excludedTables, table.ToString());
+    /// <summary>Returns a filter that also excludes a column if it excludes one of the column's former names.</summary>
+    public TableFilter Following(FormerNames names)
+    {
+        var filter = (TableFilter)MemberwiseClone();
+        filter._formerNames = names;
+        return filter;
+    }
 
-    public bool ExcludesColumn(TableName table, string column) => Matches(ExcludedColumns, $"{table}.{column}");
+    /// <summary>
+    /// Returns true if the table is selected. Only a literal name selects the working table of a schema change tool. The source itself
+    /// omits the system schemas of its database.
+    /// </summary>
+    public bool Includes(TableName table)
+    {
+        var name = table.ToString();
+        return Included.Any(pattern => pattern.IsMatch(name) && (pattern.IsLiteral || !WorkingTables.Contains(table)))
+            && !ExcludesTable(table);
+    }
+
+    public bool ExcludesTable(TableName table) => Matches(ExcludedTables, table.ToString());
+
+    public bool ExcludesColumn(TableName table, string column) => Matches(ExcludedColumns, $"{table}.{column}")
+        || _formerNames?.Excludes(table, column, name => Matches(ExcludedColumns, name)) == true;
 
     private static bool Matches(IReadOnlyList<NamePattern> patterns, string name) => patterns.Any(pattern => pattern.IsMatch(name));
 

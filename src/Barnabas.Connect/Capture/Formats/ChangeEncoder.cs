@@ -89,6 +89,17 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
     private void EncodeStatement(Change change, TopicLayout topic, IRecordWriter output)
     {
         var format = CreateFormat(change.Table);
+        if (settings.Format == CaptureFormat.Canal && (change.PrecedesSnapshot || change.IsImpliedByDdl))
+        {
+            // Canal's consumers execute the statement for the whole table. It would erase the later rows of any other partition.
+            if (FindOnlyPartition(change, topic) is { } only)
+            {
+                format.WriteStatement(change, new RecordTarget(output, only, default));
+            }
+
+            return;
+        }
+
         if (change.Kind == ChangeKind.Ddl || settings.Format == CaptureFormat.Canal)
         {
             format.WriteStatement(change, new RecordTarget(output, _router.DdlPartition, default));
@@ -100,6 +111,17 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
         {
             format.WriteStatement(change, new RecordTarget(output, partition, topic.IsCompacted ? "{}"u8 : default));
         }
+    }
+
+    /// <summary>Returns the partition that has all rows of a table, or null if there are several.</summary>
+    private int? FindOnlyPartition(Change change, TopicLayout topic)
+    {
+        if (change.PrecedesSnapshot && GetPlan(change.Table).Partitioner is Partitioner.Fixed single)
+        {
+            return single.Partition;
+        }
+
+        return _router.GetPartitions(change.Table.Name, topic).ToList() is [var partition] ? partition : null;
     }
 
     private ReadOnlySpan<byte> WriteKey(ByteWriter buffer, TableFields fields, Row row)

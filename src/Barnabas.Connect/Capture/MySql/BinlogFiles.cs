@@ -15,6 +15,8 @@ internal sealed class BinlogFiles(MySqlSession session)
     /// <summary>The entry of the checkpoint's state that holds the server's UUID and the file of the position.</summary>
     public const string StateKey = "binlog";
 
+    private const string Anonymous = "Anonymous_Gtid";
+
     private readonly string _server = session.QueryValue("SELECT @@global.server_uuid") + " ";
 
     public byte[] Encode(string file) => Encoding.UTF8.GetBytes(_server + file);
@@ -29,9 +31,14 @@ internal sealed class BinlogFiles(MySqlSession session)
     /// <exception cref="ConnectException">A skipped file has a transaction without a GTID.</exception>
     public string? Verify(SourceCheckpoint checkpoint, string first, SourceHost host)
     {
-        // The file names of another server mean nothing here.
         var entry = Encoding.UTF8.GetString(checkpoint.State.GetValueOrDefault(StateKey, []));
-        if (!entry.StartsWith(_server, StringComparison.Ordinal) || entry[_server.Length..] is var stored && stored == first)
+        if (!entry.StartsWith(_server, StringComparison.Ordinal))
+        {
+            return entry == "" ? null : VerifyAfterFailover((GtidPosition)checkpoint.Position, first, host);
+        }
+
+        var stored = entry[_server.Length..];
+        if (stored == first)
         {
             return null;
         }
@@ -40,11 +47,9 @@ internal sealed class BinlogFiles(MySqlSession session)
         var files = List();
         foreach (var file in files.Skip(files.IndexOf(stored)).TakeWhile(file => file != first))
         {
-            if (session.Query($"SHOW BINLOG EVENTS IN {SqlText.QuoteString(file)} LIMIT 3").Exists(row => row[2] == "Anonymous_Gtid"))
+            if (ReadFirstEvents(file).Exists(row => row[2] == Anonymous))
             {
-                throw new ConnectException(
-                    $"{host} logged transactions without GTIDs in {file}, after position '{checkpoint.Position}', because gtid_mode "
-                    + $"was not ON; {ServerHistory.ResetRemedy}");
+                throw CreateGapError(host, file, checkpoint.Position);
             }
         }
 
@@ -55,6 +60,53 @@ internal sealed class BinlogFiles(MySqlSession session)
 
     private static long GetNumber(string file) =>
         long.TryParse(file.AsSpan(file.LastIndexOf('.') + 1), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private static ConnectException CreateGapError(SourceHost host, string file, SourcePosition position) => new(
+        $"{host} logged transactions without GTIDs in {file}, after position '{position}', because gtid_mode was not ON; "
+        + ServerHistory.ResetRemedy);
+
+    /// <summary>The stored file name means nothing on another server, so this searches backwards for the position's last GTID.</summary>
+    private string? VerifyAfterFailover(GtidPosition position, string first, SourceHost host)
+    {
+        // The description of a GTID event has the GTID in quotes.
+        if (ReadFirstEvents(first).Find(row => row[2]!.StartsWith("Gtid", StringComparison.Ordinal))?[5]?.Split('\'') is [_, var gtid, ..]
+            && position.ContainsTransaction(gtid))
+        {
+            return null;
+        }
+
+        var files = List();
+        foreach (var file in files.TakeWhile(file => file != first).Reverse())
+        {
+            if (EndsWithoutGtid(file) is { } isAnonymous)
+            {
+                return isAnonymous ? throw CreateGapError(host, file, position) : null;
+            }
+        }
+
+        return GetNumber(files[0]) <= 1 ? null
+            : $"{host} has purged the binlog files before {files[0]}, which may have had transactions without GTIDs after position "
+            + $"'{position}'. If gtid_mode was off in the meantime, {ServerHistory.ResetRemedy}.";
+    }
+
+    /// <summary>Returns whether the last transaction of a file lacks a GTID, or null for a file without transactions.</summary>
+    private bool? EndsWithoutGtid(string file)
+    {
+        // A replica in a permissive mode logs both kinds of transactions in one file.
+        bool? isAnonymous = null;
+        using var events = session.Read($"SHOW BINLOG EVENTS IN {SqlText.QuoteString(file)}");
+        while (events.Next())
+        {
+            if (Ascii.Equals(events[2], Anonymous) || events[2].StartsWith("Gtid"u8))
+            {
+                isAnonymous = Ascii.Equals(events[2], Anonymous);
+            }
+        }
+
+        return isAnonymous;
+    }
+
+    private List<string?[]> ReadFirstEvents(string file) => session.Query($"SHOW BINLOG EVENTS IN {SqlText.QuoteString(file)} LIMIT 3");
 
     private List<string> List() => session.Query("SHOW BINARY LOGS").ConvertAll(row => row[0]!);
 }

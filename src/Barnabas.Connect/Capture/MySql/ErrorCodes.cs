@@ -13,6 +13,7 @@ internal static class ErrorCodes
     public const int Deadlock = 1213;
     public const int PrivilegeRequired = 1227;
     public const int CannotSendBinlog = 1236;
+    public const int WrongObjectKind = 1347;
     public const int TableDefinitionChanged = 1412;
 
     /// <summary>MariaDB: another replica has connected with the same server ID.</summary>

@@ -57,11 +57,16 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         TryHostsAsync<IReadOnlyList<Table>>(connector =>
         Use(connector, session => DescribeTables(session).Select(table => table.ToTable(settings.Tables)).ToList(), cancellationToken));
 
-    public SourcePosition ParsePosition(string text)
+    public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
+        TryHostsAsync<IReadOnlyList<CatalogObject>>(connector =>
+        Use(connector, session => Catalog.ListObjectsWithColumns(session, settings.Tables), cancellationToken));
+
+    public SourcePosition ParsePosition(string text, string? fingerprint = null)
     {
         try
         {
-            return new GtidPosition(GtidSet.Parse(text, _isMariaDb));
+            return new GtidPosition(
+                GtidSet.Parse(text, _isMariaDb), fingerprint is null ? null : LastTransaction.Parse(fingerprint, _isMariaDb));
         }
         catch (FormatException error)
         {
@@ -70,20 +75,28 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         }
     }
 
-    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) =>
+    public Task<SourceCheckpoint> InitializeAsync(CancellationToken cancellationToken) => ResetAsync(null, null, cancellationToken);
+
+    public Task<SourceCheckpoint> ResetAsync(
+        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) =>
         TryHostsAsync(connector => Use(
         connector,
         session =>
         {
             var start = (GtidPosition?)position ?? new GtidPosition(ServerHistory.ReadEnd(session));
-            var state = DescribeTables(session).ToDictionary(
+            var entries = DescribeTables(session).ToDictionary(
                 table => StoredDetails.GetKey(table.Name), table => new StoredDetails(table.Name, table.Columns).Serialize());
             if (position is null && !_isMariaDb)
             {
-                state[BinlogFiles.StateKey] = new BinlogFiles(session).EncodeLast();
+                entries[BinlogFiles.StateKey] = new BinlogFiles(session).EncodeLast();
             }
 
-            var checkpoint = new SourceCheckpoint(Identity, start, state);
+            foreach (var (key, value) in state?.Where(entry => entry.Key.StartsWith(FormerNames.KeyPrefix, StringComparison.Ordinal)) ?? [])
+            {
+                entries[key] = value;
+            }
+
+            var checkpoint = new SourceCheckpoint(Identity, new HistoryProbe(connector, session, cancellationToken).Verify(start), entries);
             if (position is not null)
             {
                 // Only a request for the binlog shows whether MariaDB still has the position.
@@ -99,7 +112,8 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, cancellationToken))
         : throw new ConnectException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
 
-    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) =>
+    public Task<IReadOnlyList<string>> DeleteAsync(
+        bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<string>>([]);
 
     private static T Use<T>(ServerConnector connector, Func<MySqlSession, T> work, CancellationToken cancellationToken)
@@ -118,7 +132,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
     }
 
     private MySqlSourceSession Connect(ServerConnector connector, SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
-        new(connector, settings.Tables, checkpoint, ReplicaId, HeartbeatInterval, cancellationToken);
+        new(connector, settings, checkpoint, ReplicaId, HeartbeatInterval, cancellationToken);
 
     private List<Finding> Check(MySqlSession session)
     {

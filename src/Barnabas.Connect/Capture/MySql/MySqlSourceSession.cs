@@ -1,5 +1,6 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Checks;
 using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Snapshots;
 using Barnabas.Connect.Capture.MySql.Streaming;
@@ -21,12 +22,13 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     private readonly StreamContext _context;
     private readonly BinlogStream _stream;
     private readonly BinlogFiles? _files;
-    private readonly string? _warning;
+    private readonly WarningLog _warnings = new();
+    private readonly ChangedTables _changed;
     private volatile TransactionReader? _reader;
 
     /// <summary>Connects, and requests the binlog after the checkpoint. Blocks.</summary>
     public MySqlSourceSession(
-        ServerConnector connector, TableFilter filter, SourceCheckpoint checkpoint, uint replicaId, TimeSpan heartbeatInterval,
+        ServerConnector connector, CaptureSettings settings, SourceCheckpoint checkpoint, uint replicaId, TimeSpan heartbeatInterval,
         CancellationToken cancellationToken)
     {
         (_connector, _checkpoint, _replicaId) = (connector, checkpoint, replicaId);
@@ -34,14 +36,24 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         try
         {
             _control = connector.Open(_closing.Token);
-            ServerHistory.Validate(_control, connector.Host, Position.ToSet());
-            _context = new StreamContext(connector, _control, filter, _closing.Token);
+            ServerHistory.Validate(_control, connector.Host, Position.ToSet(), checkpoint.SplitTransactions);
+            var probe = new HistoryProbe(connector, _control, _closing.Token);
+            _checkpoint = checkpoint with { Position = probe.Verify(Position) };
+            _changed = new ChangedTables(settings, _warnings);
+            var names = new FormerNames(checkpoint.State, _warnings);
+            _context = new StreamContext(connector, _control, settings.Tables.Following(names), _closing.Token)
+            {
+                ServerId = probe.ServerId, FormerNames = names, ChangedTables = _changed,
+            };
             _stream = BinlogStream.Start(connector.Open(_closing.Token), Position.ToSet(), replicaId, heartbeatInterval);
 
             // The first event only names the file. A server that cannot continue sends an error in its place.
             ReadEvent();
             _files = _control.IsMariaDb ? null : new BinlogFiles(_control);
-            _warning = _files?.Verify(checkpoint, _stream.File, connector.Host);
+            if (_files?.Verify(checkpoint, _stream.File, connector.Host) is { } warning)
+            {
+                _warnings.Warn(warning);
+            }
         }
         catch
         {
@@ -66,7 +78,18 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     public Task<long?> GetRetainedBytesAsync(CancellationToken cancellationToken) => Task.FromResult<long?>(null);
 
     public Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken) =>
-        RunAsync<IReadOnlyList<TableName>>(() => Catalog.ListTables(_control, _context.Filter), cancellationToken);
+        RunAsync<IReadOnlyList<TableName>>(
+        () =>
+        {
+            var tables = Catalog.ListTables(_control, _context.Filter);
+            _changed.Check(_control, tables);
+            return tables;
+        },
+        cancellationToken);
+
+    public Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
+        RunAsync<IReadOnlyList<Table>>(
+        () => [.. tables.Select(table => Catalog.Describe(_control, table)?.ToTable(_context.Filter)).OfType<Table>()], cancellationToken);
 
     public Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
         RunAsync<ISnapshotView?>(
@@ -100,11 +123,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         using var reader = _reader = new TransactionReader(_context, _checkpoint, sink, _closing.Token);
         try
         {
-            if (_warning is not null)
-            {
-                sink.Warn(_warning);
-            }
-
+            _warnings.Attach(sink);
             sink.HeartbeatAsync(reader.Position).Wait();
             for (var file = ""; ;)
             {

@@ -20,13 +20,14 @@ internal static class ServerHistory
 
     /// <summary>Rejects a server that cannot continue from the position. The servers themselves accept some such requests.</summary>
     /// <exception cref="ConnectException">The server lacks earlier transactions, or has purged later ones.</exception>
-    public static void Validate(MySqlSession session, SourceHost host, GtidSet position)
+    public static void Validate(MySqlSession session, SourceHost host, GtidSet position, IEnumerable<string> splitTransactions)
     {
-        if (!(session.IsMariaDb ? HasLogged(session, position) : ReadEnd(session).Contains(position)))
+        bool Has(GtidSet set) => session.IsMariaDb ? HasLogged(session, set) : ReadEnd(session).Contains(set);
+        if (!Has(position) || !splitTransactions.All(id => Has(GtidSet.Parse(id, session.IsMariaDb))))
         {
             throw new ConnectException(
                 $"{host} lacks transactions that the capture has already read: the capture is at '{position}', and the server is at "
-                + $"'{ReadEnd(session)}'; let the server catch up or use another host, or {ResetRemedy}");
+                + $"'{ReadEnd(session)}'; use another host, or wait if this one is a lagging replica; after a restore, {ResetRemedy}");
         }
 
         if (HasPurged(session, position))

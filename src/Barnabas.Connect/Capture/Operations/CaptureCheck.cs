@@ -26,6 +26,7 @@ internal sealed class CaptureCheck(CaptureSettings settings)
         {
             var source = SourceFactory.Create(settings);
             Findings.AddRange(await source.CheckAsync(cancellationToken));
+            Findings.AddRange(new FilterCheck(settings, await source.ListObjectsAsync(cancellationToken), _ => false).Run());
             var (routes, findings) = RouteCheck.Run(settings, await source.DescribeTablesAsync(cancellationToken));
             Routes.AddRange(routes.OrderBy(route => route.Table.ToString(), StringComparer.Ordinal));
             Findings.AddRange(findings);
@@ -47,6 +48,7 @@ internal sealed class CaptureCheck(CaptureSettings settings)
                 Findings.Add(new Finding(IsError: false, $"the last run failed: {error.TrimEnd('.')}"));
             }
 
+            Findings.AddRange(await control.CheckFormatAsync(settings, cancellationToken));
             foreach (var (name, needed) in Routes.Select(route => route.Topic).DistinctBy(topic => topic.Name))
             {
                 if ((Topics[name] = await control.FindTopicAsync(name, cancellationToken)) is { } topic && topic.Partitions < needed)

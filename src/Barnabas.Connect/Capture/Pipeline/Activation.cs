@@ -1,6 +1,7 @@
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Runtime;
 
@@ -12,6 +13,7 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// </summary>
 internal sealed class Activation
 {
+    private readonly HashSet<string> _logged = [];
     private bool _isChecked;
     private SourcePosition? _commitAt;
 
@@ -26,6 +28,8 @@ internal sealed class Activation
     public required ConnectLog Log { get; init; }
 
     public required StatusBoard Status { get; init; }
+
+    public required KafkaClients Clients { get; init; }
 
     public required Admin Admin { get; init; }
 
@@ -59,29 +63,57 @@ internal sealed class Activation
         }
     }
 
-    /// <summary>Returns only if the session must be repeated to commit the transactions before a failure.</summary>
+    /// <summary>Warns in place of a snapshot that <c>snapshot</c> forbids.</summary>
+    public void WarnOfOmittedSnapshot(TableName table, string cause) => Log.Warning(
+        $"{cause}, and snapshot is {Settings.Snapshot.ToString().ToLowerInvariant()}. To read the table, run: "
+        + $"barnabas capture snapshot {Settings.Name} {table}");
+
+    /// <summary>Logs the problems of the filter that are new, after tables have appeared or disappeared.</summary>
+    public async Task RepeatFilterCheckAsync(CancellationToken cancellationToken) =>
+        LogNew(new FilterCheck(Settings, await Source.ListObjectsAsync(cancellationToken), _ => true).Run());
+
+    /// <summary>Returns only if the session must be repeated, with a repaired state or to commit the work before a failure.</summary>
     private async Task RunSessionAsync(CancellationToken cancellationToken)
     {
         var state = new StoredState(await State.ReadAllAsync(Admin, cancellationToken));
         var stored = state.ReadCheckpoint();
-        var progress = new SnapshotLedger(state.ReadTables(), Settings.TakesSnapshots).GetProgress();
+        var progress = new SnapshotLedger(state.ReadTables(), Settings.Snapshot).GetProgress();
         Status.Update(status => status with { Position = stored?.Position, Sequence = stored?.Sequence ?? 0, Snapshot = progress });
-        await CheckOnceAsync(cancellationToken);
+        if (!_isChecked)
+        {
+            await CheckSettingsAsync(state, cancellationToken);
+            var isRepaired = await new TopicRepair(this).RunAsync(state, cancellationToken);
+            _isChecked = true;
+            if (isRepaired)
+            {
+                return;
+            }
+        }
+
         SourceCheckpoint checkpoint;
         if (stored is null)
         {
-            checkpoint = await Source.InitializeAsync(null, cancellationToken);
-            stored = new StoredCheckpoint(checkpoint.Identity, checkpoint.Position.ToString(), 0);
+            checkpoint = await Source.InitializeAsync(cancellationToken);
+            stored = new StoredCheckpoint(checkpoint.Identity, checkpoint.Position.ToString(), 0)
+            {
+                Fingerprint = checkpoint.Position.Fingerprint,
+            };
+            WriteSettings();
             StateRecords.WriteStart(Writer, stored, checkpoint.State);
             await Writer.CommitAsync();
         }
         else
         {
-            checkpoint = new SourceCheckpoint(stored.Identity, Source.ParsePosition(stored.Position), state.ReadSourceState());
+            var position = Source.ParsePosition(stored.Position, stored.Fingerprint);
+            checkpoint = new SourceCheckpoint(stored.Identity, position, state.ReadSourceState())
+            {
+                SplitTransactions = [.. stored.Split?.Keys.AsEnumerable() ?? []],
+            };
         }
 
         await using var source = await Source.ConnectAsync(checkpoint, cancellationToken);
         Log.Information($"Capturing from {source.Server} at position {stored.Position}.");
+        WriteSettings();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var session = new CaptureSession(this, source, state, stored, checkpoint.Position, ending) { CommitAt = _commitAt };
         try
@@ -99,24 +131,32 @@ internal sealed class Activation
         }
     }
 
-    private async Task CheckOnceAsync(CancellationToken cancellationToken)
+    private void LogNew(IEnumerable<Finding> findings)
     {
-        if (_isChecked)
+        foreach (var finding in findings.Where(finding => _logged.Add(finding.Problem)))
         {
-            return;
+            Log.Warning(finding.ToString());
         }
+    }
 
-        var findings = await Source.CheckAsync(cancellationToken);
-        foreach (var warning in findings.Where(finding => !finding.IsError))
+    private void WriteSettings() => Writer.SetState(StateRecords.SettingsKey, StateRecords.Write(SettingsCheck.CreateEntry(Settings)));
+
+    private async Task CheckSettingsAsync(StoredState state, CancellationToken cancellationToken)
+    {
+        var check = new SettingsCheck(Settings, state);
+        List<Finding> findings =
+        [
+            .. await Source.CheckAsync(cancellationToken), .. check.CheckFilter(await Source.ListObjectsAsync(cancellationToken)),
+            .. check.CheckFormat(),
+        ];
+
+        // A restart or a takeover must not fail for a problem with which the previous instance would have continued.
+        var hasRun = state.HasRun;
+        var errors = findings.FindAll(finding => finding.IsError && !(finding.IsTolerable && hasRun));
+        LogNew(findings.Except(errors));
+        if (errors.Count > 0)
         {
-            Log.Warning(warning.ToString());
+            throw new ConnectException(string.Join(Environment.NewLine, errors));
         }
-
-        if (findings.Any(finding => finding.IsError))
-        {
-            throw new ConnectException(string.Join(Environment.NewLine, findings.Where(finding => finding.IsError)));
-        }
-
-        _isChecked = true;
     }
 }

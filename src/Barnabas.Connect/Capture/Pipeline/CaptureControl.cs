@@ -53,6 +53,10 @@ internal sealed class CaptureControl : IAsyncDisposable
             [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)])
         : null;
 
+    /// <summary>Returns the problems of the settings that depend on the capture's state.</summary>
+    public async Task<IEnumerable<Finding>> CheckFormatAsync(CaptureSettings settings, CancellationToken cancellationToken) =>
+        new SettingsCheck(settings, await ReadStableAsync(cancellationToken) ?? StoredState.Empty).CheckFormat();
+
     /// <summary>Requests new snapshots of tables named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
     public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancellationToken)
     {
@@ -77,9 +81,12 @@ internal sealed class CaptureControl : IAsyncDisposable
         await using var reader = new StateReader(_clients);
         var state = new StoredState(await reader.ReadAllAsync(_admin, cancellationToken));
         var previous = state.ReadCheckpoint();
-        var tables = new SnapshotLedger(state.ReadTables(), takesSnapshots: true);
-        var start = await source.InitializeAsync(position, cancellationToken);
+        var tables = new SnapshotLedger(state.ReadTables(), SnapshotMode.Initial);
+        var start = await source.ResetAsync(position, GetSourceState(state), cancellationToken);
 
+        // The operator has decided what the topics may lack.
+        state.ReadTails().ForEach(tail => writer.SetState(tail.Key, null));
+        writer.SetState(StateRecords.SettingsKey, StateRecords.Write(SettingsCheck.CreateResetEntry(state)));
         foreach (var key in state.ReadSourceState().Keys.Except(start.State.Keys))
         {
             writer.SetState(StateRecords.SourcePrefix + key, null);
@@ -93,7 +100,7 @@ internal sealed class CaptureControl : IAsyncDisposable
 
         var stored = new StoredCheckpoint(start.Identity, start.Position.ToString(), previous?.Sequence ?? 0)
         {
-            SkipsSnapshot = !repeats && (previous?.SkipsSnapshot ?? true),
+            SkipsSnapshot = !repeats && (previous?.SkipsSnapshot ?? true), Fingerprint = start.Position.Fingerprint,
         };
         var status = new CaptureStatus
         {
@@ -117,11 +124,12 @@ internal sealed class CaptureControl : IAsyncDisposable
     public async Task<IReadOnlyList<string>> DeleteAsync(ISource source, bool execute, CancellationToken cancellationToken)
     {
         await ThrowIfRunningAsync(cancellationToken);
-        var exists = await _topics.FindAsync(_clients.StateTopic, cancellationToken) is not null;
+        var stored = await ReadStableAsync(cancellationToken);
+        var exists = stored is not null;
         string[] state = exists ? [$"state topic {_clients.StateTopic}", $"group {_clients.GroupId}"] : [];
         if (!exists || !execute)
         {
-            return [.. await source.DeleteAsync(execute, cancellationToken), .. state];
+            return [.. await source.DeleteAsync(execute, GetSourceState(stored), cancellationToken), .. state];
         }
 
         IReadOnlyList<string> objects;
@@ -131,7 +139,7 @@ internal sealed class CaptureControl : IAsyncDisposable
 
             // A killed instance may have left a transaction open, which would block the consumers of the data topics.
             await _admin.Transactions.FenceAsync(_clients.GroupId, cancellationToken);
-            objects = await source.DeleteAsync(execute, cancellationToken);
+            objects = await source.DeleteAsync(execute, GetSourceState(stored), cancellationToken);
             await _admin.Topics.DeleteAsync(_clients.StateTopic, cancellationToken);
         }
 
@@ -156,6 +164,9 @@ internal sealed class CaptureControl : IAsyncDisposable
 
     private static List<StoredTable> GetCapturedTables(StoredState state) =>
         state.ReadTables().FindAll(table => table.Stage != TableStage.Gone);
+
+    private static Dictionary<string, byte[]>? GetSourceState(StoredState? state) =>
+        state is { HasCheckpoint: true } ? state.ReadSourceState() : null;
 
     private List<StoredTable> Find(List<StoredTable> known, string name)
     {

@@ -50,6 +50,6 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
         new Activation
         {
             Settings = settings, Source = source, Encoder = encoder, Limits = Limits, Log = log, Status = _status, Admin = admin,
-            Topics = new TopicCatalog(admin, _clients), Writer = writer, State = state,
+            Clients = _clients, Topics = new TopicCatalog(admin, _clients), Writer = writer, State = state,
         }.RunAsync(cancellationToken);
 }

@@ -8,8 +8,8 @@ namespace Barnabas.Connect.Capture.Pipeline;
 
 /// <summary>
 /// Moves changes from one database session into Kafka, from a checkpoint until the first failure. The source's calls do the work inline.
-/// A second task does what is due while the source is silent. Both hold the gate, which owns all state. A failure never releases the
-/// gate, so that the other task cannot commit half of a step. Thread-safe.
+/// A second task does what is due while the source is silent, and a third reads the snapshots. Each holds the gate, which owns all
+/// state. A failure never releases the gate, so that another task cannot commit half of a step. Thread-safe.
 /// </summary>
 internal sealed class CaptureSession : IChangeSink
 {
@@ -31,9 +31,6 @@ internal sealed class CaptureSession : IChangeSink
     private readonly Dictionary<string, byte[]?> _stagedState = [];
     private readonly List<TableName> _stagedSnapshots = [];
 
-    // True if the open Kafka transaction has changes of an unfinished database transaction.
-    private bool _hasUnfinishedChanges;
-
     /// <summary>Prepares a session. It cancels <paramref name="ending"/> when it fails, and ends when that is cancelled.</summary>
     public CaptureSession(
         Activation activation, ISourceSession source, StoredState state, StoredCheckpoint stored, SourcePosition position,
@@ -43,11 +40,11 @@ internal sealed class CaptureSession : IChangeSink
 
         // A failed call keeps this turn too, because the session ends anyway.
         var sourceTurn = new SemaphoreSlim(1);
-        _tables = new SnapshotLedger(state.ReadTables(), activation.Settings.TakesSnapshots);
+        _tables = new SnapshotLedger(state.ReadTables(), activation.Settings.Snapshot);
         _split = new SplitTracker(stored.Split);
         _publisher = new Publisher(activation, stored.Sequence, ending.Token);
         _committer = new Committer(activation, source, stored, position, _publisher, _tables, _split);
-        _snapshots = new Snapshotter(activation, source, sourceTurn, _tables, _publisher, _committer);
+        _snapshots = new Snapshotter(activation, source, _gate, sourceTurn, _tables, _publisher, _committer, _split);
         _discovery = new TableDiscovery(activation, source, sourceTurn, _wake);
     }
 
@@ -62,6 +59,7 @@ internal sealed class CaptureSession : IChangeSink
     {
         var cancellationToken = _ending.Token;
         await _discovery.ListAsync(cancellationToken);
+        await LearnKeysAsync(cancellationToken);
         _discovery.Apply(_tables, _stored.SkipsSnapshot);
         await _committer.CommitAsync();
 
@@ -83,9 +81,8 @@ internal sealed class CaptureSession : IChangeSink
 
         await Task.WhenAll(
             RunPartAsync(() => _source.StreamAsync(this, cancellationToken)), RunPartAsync(() => _discovery.RunAsync(cancellationToken)),
-            RunPartAsync(() => TendAsync(cancellationToken)));
-        await _snapshots.DisposeAsync();
-        var isConsistent = !_activation.Writer.IsBroken && !_hasUnfinishedChanges && !_snapshots.IsReading;
+            RunPartAsync(() => TendAsync(cancellationToken)), RunPartAsync(() => _snapshots.RunAsync(cancellationToken)));
+        var isConsistent = !_activation.Writer.IsBroken && !_committer.HasUnfinishedChanges && !_snapshots.IsReading;
         if (isConsistent && (_committer.HasWork || _committer.HasAdvanced))
         {
             await _committer.CommitAsync();
@@ -109,7 +106,7 @@ internal sealed class CaptureSession : IChangeSink
     public ValueTask WriteAsync(Change change)
     {
         var entering = _gate.WaitAsync(_ending.Token);
-        if (!entering.IsCompletedSuccessfully)
+        if (!entering.IsCompletedSuccessfully || !_snapshots.Admits(change))
         {
             return WriteSlowlyAsync(entering, change);
         }
@@ -147,9 +144,14 @@ internal sealed class CaptureSession : IChangeSink
             return default;
         }
 
-        if (change.Kind == ChangeKind.Ddl || change.Table.Key.Length == 0)
+        if (change.Kind is ChangeKind.Ddl or ChangeKind.Truncate)
         {
-            _tables.Observe(change);
+            _tables.ObserveStatement(change);
+        }
+        else if (_tables.ObserveRow(change.Table))
+        {
+            Warn($"The key of {change.Table.Name} has a new definition, so later records do not replace the earlier ones.");
+            RepeatSnapshot(change.Table.Name, $"The topic of {change.Table.Name} has rows with the previous key");
         }
 
         if (change.Kind == ChangeKind.Ddl)
@@ -157,7 +159,7 @@ internal sealed class CaptureSession : IChangeSink
             _discovery.NotifyDdl();
         }
 
-        _hasUnfinishedChanges = true;
+        _committer.HasUnfinishedChanges = true;
         _committer.MarkOpen();
         _committer.ChangeTimestampUs = change.TimestampUs;
         return _publisher.PublishAsync(change);
@@ -166,6 +168,7 @@ internal sealed class CaptureSession : IChangeSink
     private async ValueTask WriteSlowlyAsync(Task entering, Change change)
     {
         await entering;
+        await _snapshots.WaitForAdmissionAsync(change, _ending.Token);
         await FinishWriteAsync(Publish(change));
     }
 
@@ -182,7 +185,6 @@ internal sealed class CaptureSession : IChangeSink
         if (_committer.MustSplit)
         {
             await _committer.CommitAsync();
-            _hasUnfinishedChanges = false;
         }
     }
 
@@ -200,7 +202,7 @@ internal sealed class CaptureSession : IChangeSink
         }
 
         _committer.Position = position;
-        _hasUnfinishedChanges = false;
+        _committer.HasUnfinishedChanges = false;
         ApplyStaged();
         var isRequested = CommitAt is not null && position.Contains(CommitAt);
         if (isRequested || _committer.IsDue)
@@ -209,11 +211,7 @@ internal sealed class CaptureSession : IChangeSink
             await _committer.CommitAsync();
         }
 
-        if (_snapshots.HasWork)
-        {
-            await ReadSnapshotsAsync();
-        }
-
+        _snapshots.Notify();
         if (_committer.HasWork)
         {
             _wake.Set();
@@ -231,26 +229,34 @@ internal sealed class CaptureSession : IChangeSink
 
         foreach (var table in _stagedSnapshots)
         {
-            if (_activation.Settings.TakesSnapshots)
-            {
-                _tables.Set(StoredTable.Repeat(table));
-            }
-            else
-            {
-                Warn($"The rows of {table} changed without row events, and snapshot is never. To read them, run: "
-                    + $"barnabas capture snapshot {_activation.Settings.Name} {table}");
-            }
+            RepeatSnapshot(table, $"The rows of {table} changed without row events");
         }
 
         _stagedState.Clear();
         _stagedSnapshots.Clear();
     }
 
-    private async ValueTask ReadSnapshotsAsync()
+    private void RepeatSnapshot(TableName table, string cause)
     {
-        while (_snapshots.HasWork && await _snapshots.AdvanceAsync(_ending.Token))
+        if (_tables.TryRepeat(table))
         {
-            AcceptTables();
+            _snapshots.Restart(table);
+        }
+        else
+        {
+            _activation.WarnOfOmittedSnapshot(table, cause);
+        }
+    }
+
+    /// <summary>Takes the keys that the state lacks from the catalog, so that their first redefinition is detected too.</summary>
+    private async Task LearnKeysAsync(CancellationToken cancellationToken)
+    {
+        if (_tables.UnknownKeys is { Count: > 0 } names)
+        {
+            foreach (var table in await _source.DescribeAsync(names, cancellationToken))
+            {
+                _tables.ObserveRow(table);
+            }
         }
     }
 
@@ -261,12 +267,16 @@ internal sealed class CaptureSession : IChangeSink
         _acceptedRequests.IntersectWith(requests.Select(request => request.Key));
         foreach (var (key, value) in requests.Where(request => _acceptedRequests.Add(request.Key)))
         {
-            _tables.Set(StoredTable.Repeat(StateRecords.Read(key, value, StateRecords.Default.StoredTable).Name));
+            var table = StateRecords.Read(key, value, StateRecords.Default.StoredTable).Name;
+            _tables.Set(StoredTable.Repeat(table));
+            _snapshots.Restart(table);
             _committer.SetState(key, null);
         }
+
+        _snapshots.Notify();
     }
 
-    /// <summary>Commits, splits and reads snapshots while the source is silent.</summary>
+    /// <summary>Commits, splits and accepts tables while the source is silent.</summary>
     private async Task TendAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -275,7 +285,6 @@ internal sealed class CaptureSession : IChangeSink
             AcceptTables();
             if (_split.TransactionId is null)
             {
-                await ReadSnapshotsAsync();
                 if (_committer.IsDue)
                 {
                     await _committer.CommitAsync();
@@ -289,7 +298,6 @@ internal sealed class CaptureSession : IChangeSink
             else
             {
                 await SplitIfNeededAsync();
-                await _snapshots.CloseIfExpiredAsync();
             }
 
             _gate.Release();

@@ -21,6 +21,12 @@ internal sealed class Committer(
     /// <summary>When the database logged the latest change in the open transaction, in Unix microseconds, or 0.</summary>
     public long ChangeTimestampUs { get; set; }
 
+    /// <summary>When the database logged the change that waits for a snapshot, in Unix microseconds, or 0.</summary>
+    public long WaitingTimestampUs { get; set; }
+
+    /// <summary>True if the open transaction has changes of an unfinished database transaction.</summary>
+    public bool HasUnfinishedChanges { get; set; }
+
     /// <summary>True if records or state wait for a commit.</summary>
     public bool HasWork => _isOpen || tables.HasChanges || publisher.Bytes > 0;
 
@@ -36,7 +42,7 @@ internal sealed class Committer(
     /// <summary>True if a commit is due between two database transactions.</summary>
     public bool IsDue => (Environment.TickCount64 - _committedMs) is var ageMs && (HasWork
         ? ageMs >= _limits.CommitIntervalMs
-        : ageMs >= _limits.StatusIntervalMs || (ageMs >= _limits.IdleIntervalMs && HasAdvanced));
+        : ageMs >= _limits.StatusIntervalMs || (ageMs >= _limits.IdleIntervalMs && (HasAdvanced || WaitingTimestampUs != 0)));
 
     /// <summary>Notes that the open transaction has content.</summary>
     public void MarkOpen()
@@ -59,7 +65,8 @@ internal sealed class Committer(
         var text = Position.ToString();
         var added = publisher.TakeTotals();
         var progress = tables.GetProgress();
-        var lagMs = ChangeTimestampUs == 0 ? 0 : Math.Max(0, WallClock.NowMs - (ChangeTimestampUs / 1000));
+        var timestampUs = WaitingTimestampUs != 0 ? WaitingTimestampUs : ChangeTimestampUs;
+        var lagMs = timestampUs == 0 ? 0 : Math.Max(0, WallClock.NowMs - (timestampUs / 1000));
         CaptureStatus Advance(CaptureStatus status) => status with
         {
             Phase = progress.TablesPending > 0 ? CapturePhase.Snapshot : CapturePhase.Streaming, UpdatedMs = WallClock.NowMs,
@@ -69,13 +76,16 @@ internal sealed class Committer(
 
         var writer = activation.Writer;
         tables.WriteChanges(writer);
-        writer.SetState(
-            StateRecords.CheckpointKey,
-            StateRecords.Write(new StoredCheckpoint(stored.Identity, text, publisher.Sequence) { Split = split.GetCounts() }));
+        writer.SetState(StateRecords.CheckpointKey, StateRecords.Write(new StoredCheckpoint(stored.Identity, text, publisher.Sequence)
+        {
+            Split = split.GetCounts(), Fingerprint = Position.Fingerprint,
+        }));
         writer.SetState(StateTopic.StatusKey, StateRecords.Write(Advance(activation.Status.Current)));
+        await publisher.Tails.WriteAsync(writer);
         await writer.CommitAsync();
 
         (_committed, _isOpen, ChangeTimestampUs) = (Position, false, 0);
+        HasUnfinishedChanges = false;
         source.Confirm(Position);
         activation.Status.Update(Advance);
     }

@@ -23,7 +23,10 @@ internal interface IChangeEncoder
     /// <exception cref="ConnectException">The routing settings do not fit the table.</exception>
     TopicRoute? Route(Change change);
 
-    /// <summary>Writes the records of a change in order, such as a delete and its tombstone, or a truncation for each partition.</summary>
+    /// <summary>
+    /// Writes the records of a change in order, such as a delete and its tombstone, or a truncation for each partition. It writes nothing
+    /// for a truncation that the database did not log and that consumers could not apply safely.
+    /// </summary>
     /// <param name="change">The change.</param>
     /// <param name="topic">The topic that <see cref="Route"/> selected.</param>
     /// <param name="keyOnly">True to restrict the row images to the key columns, after the full records proved too large.</param>

@@ -17,6 +17,9 @@ internal sealed record PipelineLimits : InstanceLimits
     /// <summary>How long a snapshot view stays open. Only a table without a key extends it indefinitely.</summary>
     public int ViewLifetimeMs { get; init; } = 30_000;
 
+    /// <summary>How long a view may delay the changes of its tables. It doubles while that leaves a snapshot no time for a row.</summary>
+    public int StreamWaitMs { get; init; } = 2000;
+
     /// <summary>How long a view waits for a lagging stream to reach its position.</summary>
     public int ViewWaitMs { get; init; } = 30_000;
 }

@@ -1,3 +1,5 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 
 namespace Barnabas.Connect.Capture.Pipeline;
@@ -14,6 +16,8 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
     private readonly Dictionary<TableName, TopicDetails?> _rowTopics = [];
     private readonly HashSet<TableName> _oversizedTables = [];
     private readonly (long Bytes, string Key) _producerLimit = activation.Writer.RecordLimit;
+    private readonly HashSet<string> _statementTopics = [];
+    private (string? Gtid, long FilePosition) _statement;
     private Table? _lastTable;
     private TopicDetails? _lastTopic;
     private CaptureTotals _totals;
@@ -23,6 +27,8 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
 
     /// <summary>The bytes in the open transaction.</summary>
     public long Bytes => _totals.Bytes;
+
+    public TailTracker Tails { get; } = new();
 
     /// <summary>Returns what was sent since the previous call.</summary>
     public CaptureTotals TakeTotals()
@@ -67,7 +73,27 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
             _rowTopics[change.Table.Name] = topic;
         }
 
-        Publish(change, topic);
+        if (topic is null || !RepeatsStatement(change, topic))
+        {
+            Publish(change, topic);
+        }
+    }
+
+    /// <summary>A source delivers a statement for each of its tables, but Canal's consumers execute each message.</summary>
+    private bool RepeatsStatement(Change change, TopicDetails topic)
+    {
+        if (change.Kind != ChangeKind.Ddl || activation.Settings.Format != CaptureFormat.Canal)
+        {
+            return false;
+        }
+
+        if (_statement != (change.Gtid, change.FilePosition))
+        {
+            _statement = (change.Gtid, change.FilePosition);
+            _statementTopics.Clear();
+        }
+
+        return !_statementTopics.Add(topic.Layout.Name);
     }
 
     private void Publish(Change change, TopicDetails? topic)
@@ -79,6 +105,14 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
 
         var limit = Math.Min(topic.MaxMessageBytes - BatchHeaderBytes, _producerLimit.Bytes);
         Encode(change, topic, keyOnly: false);
+        if (_records.Bytes == 0)
+        {
+            activation.Log.Warning(
+                $"The capture writes no TRUNCATE for {change.Table.Name}, because Canal's consumers could apply it after the later rows of "
+                + $"other partitions of {topic.Layout.Name}. These consumers keep any rows that the table no longer has.");
+            return;
+        }
+
         if (_records.LargestBytes > limit)
         {
             ReduceToKey(change, topic, limit);
@@ -91,7 +125,7 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
                 + "Set cleanup.policy=delete on the topic.");
         }
 
-        _records.SendTo(activation.Writer, topic.Layout.Name);
+        _records.SendTo(activation.Writer, topic.Layout.Name, Tails);
         Sequence = _records.NextSequence - 1;
         _totals.Bytes += _records.Bytes;
         _totals.SnapshotRows += change.Kind == ChangeKind.Read ? 1 : 0;

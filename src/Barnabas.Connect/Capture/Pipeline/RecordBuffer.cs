@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base.Bytes;
 using Barnabas.Client.Producing;
+using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Runtime;
 using Barnabas.Protocol.Records;
 
@@ -11,6 +12,8 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// </summary>
 internal sealed class RecordBuffer : IRecordWriter
 {
+    public const string SequenceHeader = "barnabas.seq";
+
     private const int MaxRetainedBytes = 2 << 20;
 
     private readonly ByteWriter _bytes = new();
@@ -54,12 +57,13 @@ internal sealed class RecordBuffer : IRecordWriter
         HasNullKey |= key.IsEmpty;
     }
 
-    public void SendTo(TransactionWriter writer, string topic)
+    public void SendTo(TransactionWriter writer, string topic, TailTracker tails)
     {
         var rest = _bytes.Written;
+        var sequence = NextSequence - _entries.Count;
         foreach (var entry in _entries)
         {
-            writer.Send(topic, entry.Partition, new SerializedRecord
+            var sent = writer.Send(topic, entry.Partition, new SerializedRecord
             {
                 Key = entry.KeyBytes == 0 ? OptionalBytes.Null : rest[..entry.KeyBytes],
                 Value = entry.ValueBytes == 0 ? OptionalBytes.Null : rest.Slice(entry.KeyBytes, entry.ValueBytes),
@@ -67,6 +71,7 @@ internal sealed class RecordBuffer : IRecordWriter
                 HeaderCount = entry.Headers,
                 TimestampMs = NowUs / 1000,
             });
+            tails.OnSent(topic, entry.Partition, sent, sequence++);
             rest = rest[entry.Bytes..];
         }
     }

@@ -2,153 +2,295 @@ using Barnabas.Base.Text;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
 /// <summary>
-/// Reads pending tables at the point of the stream that a view shows, so that no row of a snapshot is stale. The same procedure serves
-/// the first start, a resumption and an added table. Owned by a session's gate.
+/// Reads pending tables from consistent views, in turns with the stream. The same procedure serves the first start, a resumption and an
+/// added table. Owned by a session's gate, which <see cref="RunAsync"/> holds only for each turn.
 /// </summary>
 internal sealed class Snapshotter(
-    Activation activation, ISourceSession source, SemaphoreSlim sourceTurn, SnapshotLedger tables, Publisher publisher, Committer committer)
-    : IAsyncDisposable
+    Activation activation, ISourceSession source, SemaphoreSlim gate, SemaphoreSlim sourceTurn, SnapshotLedger tables, Publisher publisher,
+    Committer committer, SplitTracker split)
 {
     private const int TablesPerView = 32;
+    private const int TurnMs = 20;
 
     private readonly PipelineLimits _limits = activation.Limits;
-    private ISnapshotView? _view;
-    private TableName[] _viewTables = [];
-    private long _openedMs;
+    private readonly ViewGuard _guard = new(activation.Limits);
+    private readonly Signal _wake = new();
+    private readonly Signal _reached = new();
+    private readonly Signal _advanced = new();
+    private volatile bool _isStreamWaiting;
     private long _closesMs;
-    private long _retriesMs;
     private bool _hasWarned;
 
     /// <summary>True while rows may have been sent that the table's entry does not cover. A commit would then repeat them.</summary>
     public bool IsReading { get; private set; }
 
-    public bool HasWork => _view is not null || (tables.Pending.Count > 0 && Environment.TickCount64 >= _retriesMs);
-
-    /// <summary>Opens a view, or reads it if the stream has reached it. Call it between two database transactions.</summary>
-    /// <returns>True if a view was read, and so another view may follow immediately.</returns>
-    public async ValueTask<bool> AdvanceAsync(CancellationToken cancellationToken)
+    /// <summary>Takes the snapshots until a failure or the cancellation.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        if (_view is null && !await TryOpenAsync(cancellationToken))
+        while (true)
         {
-            return false;
+            await _wake.WaitAsync(Timeout.Infinite, cancellationToken);
+            await sourceTurn.WaitAsync(cancellationToken);
+            var isUsable = await ReadViewAsync(cancellationToken);
+            sourceTurn.Release();
+            if (!isUsable)
+            {
+                await Task.Delay(_limits.MaxBackoffMs, cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>Reacts to a new position of the stream, and to new pending tables.</summary>
+    public void Notify()
+    {
+        if (_guard.Advance(committer.Position))
+        {
+            _reached.Set();
         }
 
-        if (!committer.Position.Contains(_view!.Position))
+        if (tables.Pending.Count > 0)
         {
-            await CloseIfExpiredAsync();
-            return false;
+            _wake.Set();
         }
+    }
+
+    /// <summary>Discards what the open view shows of a table, because the table's snapshot starts again.</summary>
+    public void Restart(TableName table) => _guard.Release(table);
+
+    /// <summary>Returns true if the open view does not delay a streamed change.</summary>
+    public bool Admits(Change change) => _guard.GetWaitMs(change, split.TransactionId!) == 0;
+
+    /// <summary>Waits until a streamed change may be published. The gate is released meanwhile.</summary>
+    public async Task WaitForAdmissionAsync(Change change, CancellationToken cancellationToken)
+    {
+        while (_guard.GetWaitMs(change, split.TransactionId!) is > 0 and var waitMs)
+        {
+            // The finished changes and the growing lag must reach Kafka, although the stream is within a transaction.
+            committer.WaitingTimestampUs = change.TimestampUs;
+            if (committer.IsDue)
+            {
+                await committer.CommitAsync();
+            }
+
+            _isStreamWaiting = true;
+            gate.Release();
+            await _advanced.WaitAsync(Math.Min(waitMs, _limits.CommitIntervalMs), cancellationToken);
+            _isStreamWaiting = false;
+            await gate.WaitAsync(cancellationToken);
+        }
+
+        committer.WaitingTimestampUs = 0;
+    }
+
+    /// <summary>Returns false if no usable view was available.</summary>
+    private async Task<bool> ReadViewAsync(CancellationToken cancellationToken)
+    {
+        await gate.WaitAsync(cancellationToken);
+        TableName[] names = [.. tables.Pending.Take(TablesPerView)];
+        var published = committer.Position;
+        var unfinished = split.GetUnfinished();
+        _guard.Begin(names);
+        gate.Release();
+        if (names.Length == 0)
+        {
+            return true;
+        }
+
+        bool isUsable;
+        await using (var view = await source.OpenSnapshotAsync(names, cancellationToken))
+        {
+            // The log has a transaction before other sessions see it, for example while it waits for a semi-synchronous replica.
+            isUsable = view is not null && view.Position.Contains(published) && unfinished.All(view.Position.ContainsTransaction);
+            if (!isUsable && !_hasWarned)
+            {
+                activation.Log.Warning(
+                    $"The snapshot of {names[0]} waits for a long transaction or a lock. The capture streams meanwhile.");
+            }
+
+            _hasWarned = !isUsable;
+            isUsable = isUsable && await WaitForStreamAsync(view!, cancellationToken);
+            foreach (var name in isUsable ? names : [])
+            {
+                if (!await ReadTableAsync(view!, name, cancellationToken) || Environment.TickCount64 >= _closesMs)
+                {
+                    break;
+                }
+            }
+        }
+
+        await gate.WaitAsync(cancellationToken);
+        _guard.End();
+        _advanced.Set();
+        if (isUsable && committer.HasWork)
+        {
+            await committer.CommitAsync();
+        }
+
+        Notify();
+        gate.Release();
+        return isUsable;
+    }
+
+    /// <summary>Returns false if a lagging stream does not reach the view in time. The view must then close, as it blocks DDL.</summary>
+    private async Task<bool> WaitForStreamAsync(ISnapshotView view, CancellationToken cancellationToken)
+    {
+        var openedMs = Environment.TickCount64;
+        await gate.WaitAsync(cancellationToken);
+        _guard.SetView(view.Position, committer.Position);
+        _advanced.Set();
+        while (!_guard.IsReached && openedMs + _limits.ViewWaitMs - Environment.TickCount64 is > 0 and var remainingMs)
+        {
+            gate.Release();
+            await _reached.WaitAsync((int)remainingMs, cancellationToken);
+            await gate.WaitAsync(cancellationToken);
+        }
+
+        var isReached = _guard.IsReached;
+        gate.Release();
 
         // A view that the stream reached late still gets enough time to make progress.
-        _closesMs = Math.Max(_openedMs + _limits.ViewLifetimeMs, Environment.TickCount64 + (_limits.ViewLifetimeMs / 3));
-        foreach (var name in _viewTables.Where(name => tables[name].Stage == TableStage.Pending))
+        _closesMs = Math.Max(openedMs + _limits.ViewLifetimeMs, Environment.TickCount64 + (_limits.ViewLifetimeMs / 3));
+        return isReached;
+    }
+
+    /// <summary>Returns false if the reading ended before the table did, after which the view is unusable.</summary>
+    private async Task<bool> ReadTableAsync(ISnapshotView view, TableName name, CancellationToken cancellationToken)
+    {
+        await gate.WaitAsync(cancellationToken);
+        var table = CanRead(name) ? tables[name] : null;
+        if (table is null)
         {
-            if (!await ReadAsync(tables[name], cancellationToken) || Environment.TickCount64 >= _closesMs)
+            Release(name);
+        }
+
+        gate.Release();
+        if (table is null)
+        {
+            return true;
+        }
+
+        await using var reader = await view.ReadAsync(name, table.TruncatesFirst ? null : table.AfterKey, cancellationToken);
+        for (var isFirst = true; ; isFirst = false)
+        {
+            var hasRow = reader is not null && await reader.MoveNextAsync(cancellationToken);
+            await gate.WaitAsync(cancellationToken);
+            if (!CanRead(name) || (isFirst && reader is not null && !await TryStartAsync(reader)))
+            {
+                gate.Release();
+                return false;
+            }
+
+            if (reader is null)
+            {
+                tables.SetStage(name, TableStage.Gone);
+            }
+            else
+            {
+                hasRow = await PublishTurnAsync(reader, hasRow, cancellationToken);
+            }
+
+            if (!hasRow)
+            {
+                Release(name);
+            }
+
+            if (committer.IsDue || committer.MustSplit)
+            {
+                await committer.CommitAsync();
+            }
+
+            await YieldAsync(cancellationToken);
+            if (!hasRow || (reader!.Current.Table.Key.Length > 0 && Environment.TickCount64 >= _closesMs))
+            {
+                return !hasRow;
+            }
+        }
+    }
+
+    private bool CanRead(TableName name) => _guard.Covers(name) && tables[name].Stage == TableStage.Pending;
+
+    private void Release(TableName name)
+    {
+        _guard.Release(name);
+        _advanced.Set();
+    }
+
+    /// <summary>Publishes the truncation, if one is due. Returns false if the snapshot must start again with another key.</summary>
+    private async Task<bool> TryStartAsync(ISnapshotReader reader)
+    {
+        var definition = reader.Current.Table;
+        var table = tables[definition.Name];
+        if (!table.TruncatesFirst && table.KeyDefinition is { } key && key != definition.KeyDefinition)
+        {
+            tables.Set(StoredTable.Repeat(table.Name));
+            return false;
+        }
+
+        IsReading = true;
+        if (table.TruncatesFirst || (definition.Key.Length == 0 && table.Rows > 0))
+        {
+            await publisher.PublishAsync(reader.Current.ToTruncation());
+            tables.Set(table with { Rows = 0 });
+        }
+
+        tables.Estimate = (table.Name, reader.EstimatedRows);
+        _guard.StartReading(definition);
+        _advanced.Set();
+        return true;
+    }
+
+    /// <summary>Publishes the current row and further rows, and stores the progress. Returns false at the end of the table.</summary>
+    private async Task<bool> PublishTurnAsync(ISnapshotReader reader, bool hasRow, CancellationToken cancellationToken)
+    {
+        var definition = reader.Current.Table;
+        var table = tables[definition.Name] with { KeyDefinition = definition.KeyDefinition };
+        var rows = table.Rows;
+        var endsMs = Environment.TickCount64 + TurnMs;
+        IsReading = true;
+        for (; hasRow; hasRow = await reader.MoveNextAsync(cancellationToken))
+        {
+            await publisher.PublishAsync(reader.Current);
+            rows++;
+            if (Environment.TickCount64 >= endsMs || publisher.Bytes >= _limits.SplitAfterBytes)
             {
                 break;
             }
         }
 
-        await DisposeAsync();
-        if (committer.HasWork)
+        if (hasRow)
         {
-            await committer.CommitAsync();
-        }
-
-        return true;
-    }
-
-    /// <summary>Closes a view that a lagging stream has not reached in time, because the view blocks DDL.</summary>
-    public ValueTask CloseIfExpiredAsync() => Environment.TickCount64 - _openedMs >= _limits.ViewWaitMs ? DisposeAsync() : default;
-
-    public async ValueTask DisposeAsync()
-    {
-        if (_view is { } view)
-        {
-            _view = null;
-            await view.DisposeAsync();
-            sourceTurn.Release();
-        }
-    }
-
-    private async Task<bool> TryOpenAsync(CancellationToken cancellationToken)
-    {
-        // Opening may wait for the database's transactions, and must not hold back finished changes meanwhile.
-        if (committer.HasWork)
-        {
-            await committer.CommitAsync();
-        }
-
-        await sourceTurn.WaitAsync(cancellationToken);
-        _viewTables = [.. tables.Pending.Take(TablesPerView)];
-        _view = await source.OpenSnapshotAsync(_viewTables, cancellationToken);
-        _openedMs = Environment.TickCount64;
-        if (_view is null)
-        {
-            sourceTurn.Release();
-            _retriesMs = Environment.TickCount64 + _limits.MaxBackoffMs;
-            if (!_hasWarned)
-            {
-                activation.Log.Warning(
-                    $"The snapshot of {_viewTables[0]} waits for a long transaction or a lock. The capture streams meanwhile.");
-            }
-        }
-
-        _hasWarned = _view is null;
-        return _view is not null;
-    }
-
-    /// <summary>Returns false if the view's time ended before the table.</summary>
-    private async Task<bool> ReadAsync(StoredTable table, CancellationToken cancellationToken)
-    {
-        await using var reader = await _view!.ReadAsync(table.Name, table.TruncatesFirst ? null : table.AfterKey, cancellationToken);
-        if (reader is null)
-        {
-            tables.SetStage(table.Name, TableStage.Gone);
-            return true;
-        }
-
-        IsReading = true;
-        tables.Estimate = (table.Name, reader.EstimatedRows);
-        var hasKey = reader.Current.Table.Key.Length > 0;
-        var rows = table.Rows;
-        if (table.TruncatesFirst || (!hasKey && rows > 0))
-        {
-            await publisher.PublishAsync(reader.Current.ToTruncation());
-            rows = 0;
-        }
-
-        while (await reader.MoveNextAsync(cancellationToken))
-        {
-            await publisher.PublishAsync(reader.Current);
-            rows++;
-            if (committer.DelayMs > 0 && publisher.Bytes < _limits.SplitAfterBytes)
-            {
-                continue;
-            }
-
             // A table without a key cannot be resumed: it is read in one view, and starts again after an interruption.
+            var hasKey = definition.Key.Length > 0;
             tables.Set(table with { TruncatesFirst = !hasKey, AfterKey = hasKey ? reader.GetKey() : null, Rows = rows });
-            await committer.CommitAsync();
-            cancellationToken.ThrowIfCancellationRequested();
-            if (hasKey && Environment.TickCount64 >= _closesMs)
-            {
-                return IsReading = false;
-            }
         }
-
-        tables.SetStage(table.Name, TableStage.Done);
-        IsReading = false;
-        activation.Log.Information($"The snapshot of {table.Name} is complete, with {Plural.Format(rows, "row")}.");
-        if (committer.IsDue)
+        else
         {
-            await committer.CommitAsync();
+            tables.Set(new StoredTable(table.Schema, table.Table, TableStage.Done) { KeyDefinition = table.KeyDefinition });
+            activation.Log.Information($"The snapshot of {table.Name} is complete, with {Plural.Format(rows, "row")}.");
         }
 
-        return true;
+        IsReading = false;
+        return hasRow;
+    }
+
+    /// <summary>Releases the gate for up to one turn. The stream takes the gate for each row, and would otherwise get one row.</summary>
+    private async Task YieldAsync(CancellationToken cancellationToken)
+    {
+        var position = committer.Position;
+        var endsMs = Environment.TickCount64 + TurnMs;
+        gate.Release();
+
+        // These reads race with the stream. A stale value only changes the length of the pause.
+        while (!_isStreamWaiting && Environment.TickCount64 < endsMs
+            && (gate.CurrentCount == 0 || split.TransactionId is not null || position != committer.Position))
+        {
+            position = committer.Position;
+            await Task.Delay(2, cancellationToken);
+        }
     }
 }

@@ -10,6 +10,7 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
 {
     private readonly Signal _ddl = new();
     private Listing? _listing;
+    private IReadOnlyList<TableName>? _previous;
     private int _statements;
 
     /// <summary>Notes a DDL statement in the stream, which may have added a table.</summary>
@@ -40,6 +41,10 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
         Volatile.Write(ref _listing, new Listing(tables, statements));
         sourceTurn.Release();
         activation.Status.Update(status => status with { RetainedBytes = retained });
+        if (Interlocked.Exchange(ref _previous, tables) is { } previous && !previous.SequenceEqual(tables))
+        {
+            await activation.RepeatFilterCheckAsync(cancellationToken);
+        }
     }
 
     /// <summary>Applies the latest listing, if there is a new one. The caller holds the session's gate.</summary>
@@ -47,7 +52,8 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
     {
         if (Interlocked.Exchange(ref _listing, null) is { } listing)
         {
-            tables.AddListed(listing.Tables, skipsSnapshot);
+            tables.AddListed(
+                listing.Tables, skipsSnapshot, table => activation.WarnOfOmittedSnapshot(table, $"The table {table} has returned"));
 
             // A listing that began before a statement may lack the table that the statement created.
             if (listing.Statements == Volatile.Read(ref _statements))

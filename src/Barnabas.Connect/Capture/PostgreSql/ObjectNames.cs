@@ -14,6 +14,7 @@ internal sealed class ObjectNames
     public ObjectNames(CaptureSettings settings)
     {
         Slot = settings.Source.Slot ?? Derive("barnabas_", settings.Name);
+        IsSlotDerived = Slot == Derive("barnabas_", settings.Name);
         Publication = settings.Source.Publication ?? Derive("barnabas_", settings.Name);
         Application = Derive("barnabas capture ", Slot);
 
@@ -26,6 +27,9 @@ internal sealed class ObjectNames
     }
 
     public string Slot { get; }
+
+    /// <summary>True if the slot has the name that only this capture would give it.</summary>
+    public bool IsSlotDerived { get; }
 
     public string Publication { get; }
 

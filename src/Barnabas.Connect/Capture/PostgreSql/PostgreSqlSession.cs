@@ -19,6 +19,8 @@ internal sealed class PostgreSqlSession : ISourceSession
     private readonly CaptureSettings _settings;
     private readonly ObjectNames _names;
     private readonly LsnPosition _start;
+    private readonly KnownNames _formerNames;
+    private readonly CatalogScope _scope;
     private readonly KnownTables _known;
     private readonly KnownPartitions _partitions;
     private readonly WarningLog _warnings = new();
@@ -29,7 +31,11 @@ internal sealed class PostgreSqlSession : ISourceSession
         QueryConnection connection, WalConnection wal, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint)
     {
         (_connection, _wal, _settings, _names) = (connection, wal, settings, names);
-        _start = (LsnPosition)checkpoint.Position;
+        var start = (LsnPosition)checkpoint.Position;
+        _start = start.Last?.Publication == names.Publication ? start
+            : new LsnPosition(start.Value, new LastCommit(start.Value, 0, names.Publication));
+        _formerNames = new KnownNames(settings.Tables, checkpoint.State, _warnings);
+        _scope = CatalogScope.Create(settings, names, checkpoint.State) with { Filter = _formerNames.Filter, Names = _formerNames };
         _known = new KnownTables(checkpoint.State, settings.TakesSnapshots);
         _partitions = new KnownPartitions(connection, checkpoint.State, settings.Name);
     }
@@ -52,7 +58,9 @@ internal sealed class PostgreSqlSession : ISourceSession
             {
                 _newTimeline = await ServerHistory.VerifyAsync(wal, connection.Endpoint, checkpoint, cancellationToken),
             };
-            await slot.VerifyAsync(session._start, cancellationToken);
+            LsnPosition confirmed = await slot.VerifyAsync(session._start, cancellationToken);
+            await session.RunDecodingAsync(
+                ServerHistory.VerifyLastCommitAsync(connection.Endpoint, names, confirmed, session._start, cancellationToken));
             wal.Subscribe(names, session._start);
             return session;
         }
@@ -71,16 +79,9 @@ internal sealed class PostgreSqlSession : ISourceSession
             sink.SetState(ServerHistory.TimelineKey, _newTimeline);
         }
 
-        var relations = new RelationCache(_connection, _settings.Tables, _names.Publication, _known);
-        try
-        {
-            await new ChangeStream(_wal, relations, _known, _partitions, sink, _warnings, _start).RunAsync(cancellationToken);
-        }
-        catch (ConnectException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
-        {
-            throw new ConnectException($"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
-                + $"{_start}. {Remedies.Reset}", failure);
-        }
+        var relations = new RelationCache(_connection, _scope, _known);
+        await RunDecodingAsync(
+            new ChangeStream(_wal, relations, _known, _partitions, _formerNames, sink, _warnings, _start).RunAsync(cancellationToken));
     }
 
     public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);
@@ -88,24 +89,26 @@ internal sealed class PostgreSqlSession : ISourceSession
     public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken)
     {
         List<CatalogTable> tables =
-            await new Publication(_connection, _settings, _names.Publication).UpdateAsync(_warnings.Warn, cancellationToken);
+            await new Publication(_connection, _settings, _scope).UpdateAsync(_warnings.Warn, cancellationToken);
         await _partitions.CompareAsync(tables, cancellationToken);
         _known.Report(tables);
         return tables.ConvertAll(table => table.Name);
     }
 
+    public async Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
+        await new TableCatalog(_connection, _scope).DescribeAsync(tables.ToHashSet().Contains, cancellationToken);
+
     public async Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
     {
         try
         {
-            SnapshotView? view =
-                await SnapshotView.OpenAsync(_connection, _settings.Tables, _names, tables, _snapshotWait, cancellationToken);
+            SnapshotView? view = await SnapshotView.OpenAsync(_connection, _scope, tables, _snapshotWait, cancellationToken);
             _snapshotWait = Endpoint.LockTimeout;
             return view;
         }
         catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.LockNotAvailable))
         {
-            // The stream waits during an attempt, so the first ones are short. Long transactions that overlap need a longer one.
+            // An attempt delays the listing of tables, so the first ones are short. Long transactions that overlap need a longer one.
             _snapshotWait = TimeSpan.FromTicks(Math.Min(2 * _snapshotWait.Ticks, MaxSnapshotWait.Ticks));
             _warnings.Warn("The snapshot waits for open write transactions to end. See pg_stat_activity and pg_prepared_xacts.");
         }
@@ -123,4 +126,17 @@ internal sealed class PostgreSqlSession : ISourceSession
 
     public async ValueTask DisposeAsync() =>
         await Task.WhenAll(_wal.DisposeAsync().AsTask(), _connection.DisposeAsync().AsTask());
+
+    private async Task RunDecodingAsync(Task decoding)
+    {
+        try
+        {
+            await decoding;
+        }
+        catch (ConnectException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
+        {
+            throw new ConnectException($"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
+                + $"{_start}, or the publication is newer than that position. {Remedies.Reset}", failure);
+        }
+    }
 }

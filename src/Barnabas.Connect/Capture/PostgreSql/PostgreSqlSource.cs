@@ -1,10 +1,8 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
-using Barnabas.Connect.Capture.PostgreSql.Streaming;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
-using Npgsql.Replication;
 
 namespace Barnabas.Connect.Capture.PostgreSql;
 
@@ -14,32 +12,28 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
     // It differs from the name of the active instance's connections, so a takeover does not end a concurrent check.
     private const string CommandApplication = "barnabas";
 
-    private static readonly TimeSpan SlotCreationTimeout = TimeSpan.FromMinutes(1);
-
     private readonly ObjectNames _names = new(settings);
 
-    public SourcePosition ParsePosition(string text) => LsnPosition.Parse(text);
+    public SourcePosition ParsePosition(string text, string? fingerprint = null) =>
+        new LsnPosition(LsnPosition.Parse(text).Value, fingerprint is null ? null : LastCommit.Parse(fingerprint));
 
     public Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync<IReadOnlyList<Finding>>(
         async connection => await new ServerCheck(connection, settings, _names).RunAsync(cancellationToken), cancellationToken);
 
     public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync<IReadOnlyList<Table>>(
-        async connection =>
-        {
-            var catalog = new TableCatalog(connection, settings.Tables, _names.Publication);
-            var types = new TypeCatalog(connection);
-            List<Table> tables = [];
-            foreach (CatalogTable table in await catalog.ListAsync(cancellationToken))
-            {
-                tables.Add((await catalog.DescribeAsync(table, types, cancellationToken)).Table);
-            }
+        async connection => await CreateCatalog(connection).DescribeAsync(settings.Tables.Includes, cancellationToken), cancellationToken);
 
-            return tables;
-        },
+    public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
+        RunOnPrimaryAsync<IReadOnlyList<CatalogObject>>(
+        async connection => await CreateCatalog(connection).ListObjectsAsync(cancellationToken), cancellationToken);
+
+    public Task<SourceCheckpoint> InitializeAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync(
+        connection => new Initialization(connection, settings, _names, null).StartAsync(cancellationToken), cancellationToken);
+
+    public Task<SourceCheckpoint> ResetAsync(
+        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) => RunOnPrimaryAsync(
+        connection => new Initialization(connection, settings, _names, state).ResetAsync((LsnPosition?)position, cancellationToken),
         cancellationToken);
-
-    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) =>
-        RunOnPrimaryAsync(connection => InitializeAsync(connection, (LsnPosition?)position, cancellationToken), cancellationToken);
 
     public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
         TryHostsAsync<ISourceSession>(
@@ -47,17 +41,20 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         async connection => await PostgreSqlSession.OpenAsync(connection, settings, _names, checkpoint, cancellationToken),
         cancellationToken);
 
-    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) =>
+    public Task<IReadOnlyList<string>> DeleteAsync(
+        bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) =>
         RunOnPrimaryAsync<IReadOnlyList<string>>(
         async connection =>
         {
             List<string> objects = [];
-            if (await new ReplicationSlot(connection, _names).DropAsync(execute, cancellationToken))
+            if (new Initialization(connection, settings, _names, state).OwnsSlot
+                && await new ReplicationSlot(connection, _names).DropAsync(execute, cancellationToken))
             {
                 objects.Add($"replication slot {_names.Slot}");
             }
 
-            if (await new Publication(connection, settings, _names.Publication).DropAsync(execute, cancellationToken))
+            if (await new Publication(connection, settings, CatalogScope.Create(settings, _names, state))
+                .DropAsync(execute, cancellationToken))
             {
                 objects.Add($"publication {_names.Publication}");
             }
@@ -66,49 +63,7 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         },
         cancellationToken);
 
-    private async Task<SourceCheckpoint> InitializeAsync(
-        QueryConnection connection, LsnPosition? position, CancellationToken cancellationToken)
-    {
-        var slot = new ReplicationSlot(connection, _names);
-        if (await slot.ReadAsync(cancellationToken) is { IsCompatible: false })
-        {
-            throw new ConnectException($"Cannot start, because {slot.DescribeForeign()}.");
-        }
-
-        ReplicationSystemIdentification server;
-        await using (WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancellationToken))
-        {
-            server = await wal.IdentifyAsync(cancellationToken);
-        }
-
-        if (position is null)
-        {
-            // This comes first because it fails if another capture reads the slot, whose publication must then stay as it is.
-            await slot.DropAsync(execute: true, cancellationToken);
-        }
-        else
-        {
-            ServerHistory.VerifyEnd(server, position, connection.Endpoint);
-            await slot.VerifyAsync(position, cancellationToken);
-        }
-
-        // The session repeats the update, and reports its warnings.
-        var publication = new Publication(connection, settings, _names.Publication);
-        await publication.CreateAsync(cancellationToken);
-        List<CatalogTable> tables = await publication.UpdateAsync(_ => { }, cancellationToken);
-        if (position is null)
-        {
-            await using QueryConnection patient =
-                await QueryConnection.OpenAsync(connection.Endpoint, SlotCreationTimeout, cancellationToken);
-            position = await new ReplicationSlot(patient, _names).CreateAsync(cancellationToken);
-        }
-
-        Dictionary<string, byte[]> state = new(tables.Select(KnownTables.CreateEntry).Concat(KnownPartitions.CreateEntries(tables)))
-        {
-            [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
-        };
-        return new SourceCheckpoint(ServerHistory.GetIdentity(server), position, state);
-    }
+    private TableCatalog CreateCatalog(QueryConnection connection) => new(connection, CatalogScope.Create(settings, _names, null));
 
     private Task<T> RunOnPrimaryAsync<T>(Func<QueryConnection, Task<T>> action, CancellationToken cancellationToken) => TryHostsAsync(
         CommandApplication,

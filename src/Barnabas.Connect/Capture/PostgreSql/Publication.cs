@@ -12,11 +12,13 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// The publication that selects the tables of the stream. The capture changes and drops it only if it has the capture's comment and
 /// <c>source.publication</c> is not set. Stateless.
 /// </summary>
-internal sealed class Publication(QueryConnection connection, CaptureSettings settings, string name)
+internal sealed class Publication(QueryConnection connection, CaptureSettings settings, CatalogScope scope)
 {
     private const string Operations = "publish = 'insert, update, delete, truncate'";
 
-    private readonly TableCatalog _catalog = new(connection, settings.Tables, name);
+    private readonly TableCatalog _catalog = new(connection, scope);
+
+    private string Name => scope.Publication;
 
     private bool IsManaged => settings.Source.Publication is null;
 
@@ -26,10 +28,10 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         + (connection.Version.Major >= 18 ? ", publish_generated_columns = stored" : "");
 
     private string CreateSql =>
-        $"CREATE PUBLICATION {Quote(name)} WITH ({Options})"
-        + (IsManaged ? $"; COMMENT ON PUBLICATION {Quote(name)} IS {Literal(Comment)}; {OwnerSql}" : "");
+        $"CREATE PUBLICATION {Quote(Name)} WITH ({Options})"
+        + (IsManaged ? $"; COMMENT ON PUBLICATION {Quote(Name)} IS {Literal(Comment)}; {OwnerSql}" : "");
 
-    private string OwnerSql => $"ALTER PUBLICATION {Quote(name)} OWNER TO {Quote(settings.Source.User)}";
+    private string OwnerSql => $"ALTER PUBLICATION {Quote(Name)} OWNER TO {Quote(settings.Source.User)}";
 
     /// <summary>Returns the problems of the publication. Their SQL must run in order.</summary>
     public async Task<List<Finding>> CheckAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
@@ -43,11 +45,13 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         else if (!IsManaged || findings.Count > 0
             || await connection.QueryValueAsync("SELECT has_database_privilege(current_database(), 'CREATE')", cancellationToken) != "t")
         {
-            findings.Insert(0, new Finding(true, $"publication {name} does not exist", CreateSql));
+            findings.Insert(0, new Finding(true, $"publication {Name} does not exist", CreateSql));
         }
 
         return findings;
     }
+
+    public async Task<bool> ExistsAsync(CancellationToken cancellationToken) => await ReadAsync(cancellationToken) is not null;
 
     /// <summary>Creates the publication if it is missing. It must be older than the slot, which reads it as of each change.</summary>
     public async Task CreateAsync(CancellationToken cancellationToken)
@@ -64,7 +68,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
     public async Task<List<CatalogTable>> UpdateAsync(Action<string> warn, CancellationToken cancellationToken)
     {
         Definition definition = await ReadAsync(cancellationToken) ?? throw new ConnectException(
-            $"Publication {name} does not exist, so PostgreSQL did not record the changes for this capture. {Remedies.Reset}");
+            $"Publication {Name} does not exist, so PostgreSQL did not record the changes for this capture. {Remedies.Reset}");
         List<CatalogTable> tables = await _catalog.ListAsync(cancellationToken);
         if (CheckDefinition(definition, tables).FirstOrDefault() is { } problem)
         {
@@ -79,8 +83,9 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         List<CatalogTable> captured = [];
         foreach (CatalogTable table in tables)
         {
-            Finding? error = TableRules.CheckDefinition(table, connection.Version).Concat(TableRules.CheckAccess(table, settings))
-                .FirstOrDefault() ?? (CanCover(table) ? null : DescribeUnpublished(table));
+            Finding? error = TableRules.CheckDefinition(table, connection.Version)
+                .Concat(TableRules.CheckAccess(table, settings, scope.Filter)).FirstOrDefault()
+                ?? (CanCover(table) ? null : DescribeUnpublished(table));
             if (error is not null)
             {
                 warn($"Table {table.Name} is not captured until this is fixed: {error}");
@@ -88,7 +93,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
             else if (table.Membership is not null)
             {
                 captured.Add(table);
-                TableRules.CheckOldRows(table).ToList().ForEach(warning => warn(warning.ToString()));
+                TableRules.CheckOldRows(table).Concat(TableRules.CheckKey(table)).ToList().ForEach(warning => warn(warning.ToString()));
             }
         }
 
@@ -101,7 +106,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         bool isOwn = IsManaged && (await ReadAsync(cancellationToken))?.Comment == Comment;
         if (isOwn && execute)
         {
-            await connection.QueryAsync($"DROP PUBLICATION {Quote(name)}", cancellationToken);
+            await connection.QueryAsync($"DROP PUBLICATION {Quote(Name)}", cancellationToken);
         }
 
         return isOwn;
@@ -112,33 +117,33 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
     private bool CanCover(CatalogTable table) => table.Membership is not null || (IsManaged && table.IsOwned && table.CanUseSchema);
 
     private Finding DescribeUnpublished(CatalogTable table) => new(
-        true, $"table {table.Name} is not in publication {name}{(IsManaged ? ", and only the table's owner can add it" : "")}",
-        GetAddSql(table));
+        true, $"table {table.Name} is not in publication {Name}{(IsManaged ? ", and only the table's owner can add it" : "")}",
+        GetAddSql(table)) { IsTolerable = true };
 
-    private string GetAddSql(CatalogTable table) => $"ALTER PUBLICATION {Quote(name)} ADD TABLE {table.Sql}";
+    private string GetAddSql(CatalogTable table) => $"ALTER PUBLICATION {Quote(Name)} ADD TABLE {table.Sql}";
 
     private IEnumerable<Finding> CheckDefinition(Definition definition, List<CatalogTable> tables)
     {
-        string alter = $"ALTER PUBLICATION {Quote(name)} SET";
+        string alter = $"ALTER PUBLICATION {Quote(Name)} SET";
         if (IsManaged && definition.Comment != Comment)
         {
-            yield return new(true, $"publication {name} was not created for this capture; set source.publication={name} to use it");
+            yield return new(true, $"publication {Name} was not created for this capture; set source.publication={Name} to use it");
             yield break;
         }
 
         if (IsManaged && !definition.IsOwned)
         {
-            yield return new(true, $"user {settings.Source.User} does not own publication {name}", OwnerSql);
+            yield return new(true, $"user {settings.Source.User} does not own publication {Name}", OwnerSql);
         }
 
         if (!definition.HasAllOperations)
         {
-            yield return new(true, $"publication {name} omits inserts, updates, deletes or truncations", $"{alter} ({Operations})");
+            yield return new(true, $"publication {Name} omits inserts, updates, deletes or truncations", $"{alter} ({Operations})");
         }
 
         if (!definition.IsViaRoot && tables.Find(table => table.IsPartitioned) is { } partitioned)
         {
-            yield return new(true, $"publication {name} publishes the partitions of table {partitioned.Name} as separate tables",
+            yield return new(true, $"publication {Name} publishes the partitions of table {partitioned.Name} as separate tables",
                 $"{alter} (publish_via_partition_root = true)");
         }
     }
@@ -149,7 +154,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
             $"""
             SELECT c.oid, n.nspname, c.relname FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
             JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-            WHERE p.pubname = {Literal(name)} AND has_schema_privilege(n.oid, 'USAGE')
+            WHERE p.pubname = {Literal(Name)} AND has_schema_privilege(n.oid, 'USAGE')
             """, cancellationToken);
 
         // A table that has lost its replica identity leaves the publication, so that the application can update it again.
@@ -160,7 +165,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
             .. from row in members
                where !oids.Contains(row[0])
                let table = new TableName(row[1], row[2])
-               select (table, $"ALTER PUBLICATION {Quote(name)} DROP TABLE ONLY {Quote(table)}"),
+               select (table, $"ALTER PUBLICATION {Quote(Name)} DROP TABLE ONLY {Quote(table)}"),
             .. from table in wanted
                where table.Membership is null && CanCover(table)
                select (table.Name, GetAddSql(table)),
@@ -175,7 +180,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
                 failure, PostgresErrorCodes.LockNotAvailable, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName,
                 PostgresErrorCodes.UndefinedObject, PostgresErrorCodes.DuplicateObject))
             {
-                warn($"Publication {name} cannot be changed while another session alters table {table}. The capture retries.");
+                warn($"Publication {Name} cannot be changed while another session alters table {table}. The capture retries.");
             }
         }
 
@@ -186,7 +191,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         $"""
         SELECT obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE'),
             pubinsert AND pubupdate AND pubdelete AND pubtruncate, pubviaroot
-        FROM pg_publication WHERE pubname = {Literal(name)}
+        FROM pg_publication WHERE pubname = {Literal(Name)}
         """, cancellationToken) is [var row] ? new Definition(row[0], row[1] == "t", row[2] == "t", row[3] == "t") : null;
 
     private sealed record Definition(string Comment, bool IsOwned, bool HasAllOperations, bool IsViaRoot);

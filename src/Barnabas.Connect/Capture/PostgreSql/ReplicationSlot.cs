@@ -31,6 +31,15 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     public Finding DescribeForeign() =>
         new(true, $"replication slot {names.Slot} belongs to another database or plug-in; set source.slot to another name");
 
+    /// <summary>Returns the error for a slot that the capture did not create, and from which it cannot continue.</summary>
+    public Finding DescribeUnusable(State slot) => slot.IsInvalidated
+        ? new Finding(
+            true, $"replication slot {names.Slot} is invalidated, and the capture drops only a slot that it created",
+            $"SELECT pg_drop_replication_slot({_name})")
+        : new Finding(
+            true, $"replication slot {names.Slot} exists, but publication {names.Publication} does not, so the slot's pending changes "
+            + "cannot be read; set source.publication to the publication of the slot's previous reader, or set source.slot to a new name");
+
     /// <summary>Creates the slot, which waits for the open transactions, and returns the position from which it delivers changes.</summary>
     public async Task<LsnPosition> CreateAsync(CancellationToken cancellationToken)
     {
@@ -49,13 +58,13 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         }
     }
 
-    /// <summary>Drops the slot, and returns false if the capture has none. A slot that is in use may be another capture's.</summary>
+    /// <summary>Drops the slot, and returns false if the capture has none.</summary>
     public async Task<bool> DropAsync(bool execute, CancellationToken cancellationToken)
     {
         bool exists = await ReadAsync(cancellationToken) is { IsCompatible: true };
         if (exists && execute)
         {
-            await WaitForReleaseAsync(evict: false, cancellationToken);
+            await WaitForReleaseAsync(cancellationToken);
             await connection.QueryAsync($"SELECT pg_drop_replication_slot({_name})", cancellationToken);
         }
 
@@ -68,11 +77,16 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     /// </summary>
     public Task EvictPredecessorAsync(CancellationToken cancellationToken) => WaitForReleaseAsync(evict: true, cancellationToken);
 
+    /// <summary>Waits briefly until no process reads the slot. A slot that stays in use may be another capture's.</summary>
+    public Task WaitForReleaseAsync(CancellationToken cancellationToken) => WaitForReleaseAsync(evict: false, cancellationToken);
+
     /// <summary>Verifies that the slot delivers every transaction after a position. PostgreSQL would skip ahead silently.</summary>
+    /// <returns>The slot's own position.</returns>
     /// <exception cref="ConnectException">The slot is missing, invalidated or ahead of the position.</exception>
-    public async Task VerifyAsync(LsnPosition position, CancellationToken cancellationToken)
+    public async Task<LsnPosition> VerifyAsync(LsnPosition position, CancellationToken cancellationToken)
     {
-        string? problem = await ReadAsync(cancellationToken) switch
+        State? slot = await ReadAsync(cancellationToken);
+        string? problem = slot switch
         {
             null => "does not exist. It was dropped, or a failover did not preserve it",
             { IsCompatible: false } => "belongs to another database or plug-in",
@@ -86,6 +100,8 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
             throw new ConnectException($"The changes after position {position} are not available: replication slot {names.Slot} at "
                 + $"{connection.Endpoint} {problem}. {Remedies.Reset}");
         }
+
+        return slot!.Confirmed!;
     }
 
     private async Task WaitForReleaseAsync(bool evict, CancellationToken cancellationToken)

@@ -14,6 +14,8 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
     private const int MinMajorVersion = 14;
     private const string NeedsRestart = "and a change needs a restart of the server";
 
+    private readonly CatalogScope _scope = CatalogScope.Create(settings, names, null);
+
     /// <summary>Returns the problems, in an order in which their SQL can run.</summary>
     public async Task<List<Finding>> RunAsync(CancellationToken cancellationToken)
     {
@@ -22,13 +24,15 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
             return [new(true, $"PostgreSQL {connection.Version} is not supported; upgrade to version {MinMajorVersion} or later")];
         }
 
-        List<CatalogTable> tables = await new TableCatalog(connection, settings.Tables, names.Publication).ListAsync(cancellationToken);
+        List<CatalogTable> tables = await new TableCatalog(connection, _scope).ListAsync(cancellationToken);
         List<Finding> findings =
         [
             .. await CheckServerAsync(cancellationToken),
-            .. tables.SelectMany(table => TableRules.CheckDefinition(table, connection.Version)),
-            .. tables.SelectMany(table => TableRules.CheckAccess(table, settings)),
-            .. await new Publication(connection, settings, names.Publication).CheckAsync(tables, cancellationToken),
+            .. tables.SelectMany(table => TableRules.CheckDefinition(table, connection.Version))
+                .Concat(tables.SelectMany(table => TableRules.CheckAccess(table, settings, _scope.Filter)))
+                .Select(finding => finding with { IsTolerable = true }),
+            .. await new Publication(connection, settings, _scope).CheckAsync(tables, cancellationToken),
+            .. tables.SelectMany(TableRules.CheckKey),
             .. tables.SelectMany(TableRules.CheckOldRows),
             .. await CheckToastAsync(tables, cancellationToken),
         ];
@@ -72,8 +76,12 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
                 findings.Add(slot.DescribeForeign());
                 break;
             case { IsInvalidated: true }:
-                // A first start replaces the slot. A resumption stops when it connects, with an error that names its position.
+                // A first start replaces its own slot. A resumption stops when it connects, with an error that names its position.
                 findings.Add(new(false, $"replication slot {names.Slot} is invalidated; reset the capture with --to snapshot"));
+                break;
+            case { } existing when !names.IsSlotDerived
+                && !await new Publication(connection, settings, _scope).ExistsAsync(cancellationToken):
+                findings.Add(slot.DescribeUnusable(existing) with { IsTolerable = true });
                 break;
         }
 
@@ -111,7 +119,10 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
         if (int.Parse(limit, CultureInfo.InvariantCulture) < needed)
         {
             yield return new(
-                true, $"{setting} is {limit} but must be at least {needed}, {NeedsRestart}", $"ALTER SYSTEM SET {setting} = {needed + 8}");
+                true, $"{setting} is {limit} but must be at least {needed}, {NeedsRestart}", $"ALTER SYSTEM SET {setting} = {needed + 8}")
+            {
+                IsTolerable = true,
+            };
         }
     }
 

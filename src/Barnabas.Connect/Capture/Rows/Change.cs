@@ -23,6 +23,12 @@ internal sealed class Change
     /// <summary>True for a truncation that only restates the effect of a DROP or RENAME statement, which is a separate change.</summary>
     public bool IsImpliedByDdl { get; set; }
 
+    /// <summary>True for a truncation that only announces a snapshot which replaces the table's rows.</summary>
+    public bool PrecedesSnapshot { get; private set; }
+
+    /// <summary>True for a CREATE TABLE IF NOT EXISTS statement that may have found the table, and so may have had no effect.</summary>
+    public bool MayHaveExisted { get; set; }
+
     /// <summary>The text of a DDL or TRUNCATE statement, if the log has it.</summary>
     public string? Sql { get; set; }
 
@@ -56,11 +62,12 @@ internal sealed class Change
     /// <summary>PostgreSQL: the end LSN of the previous commit, if known. Debezium's <c>sequence</c> starts with it.</summary>
     public ulong? LastCommitLsn { get; set; }
 
-    /// <summary>Returns a truncation of the same table with the same source fields.</summary>
+    /// <summary>Returns the truncation that precedes a snapshot, with the table and the source fields of this row.</summary>
     public Change ToTruncation()
     {
         var truncation = (Change)MemberwiseClone();
         (truncation.Kind, truncation.Before, truncation.After) = (ChangeKind.Truncate, null, null);
+        truncation.PrecedesSnapshot = true;
         return truncation;
     }
 }

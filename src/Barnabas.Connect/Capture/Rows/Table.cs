@@ -14,4 +14,8 @@ internal sealed class Table(TableName name, Column[] columns, int[] key)
     public Column[] Columns { get; } = columns;
 
     public int[] Key { get; } = key;
+
+    /// <summary>A text that changes if the same row would get a record with another key.</summary>
+    public string KeyDefinition { get; } =
+        string.Join(", ", key.Select(slot => $"{columns[slot].Name} {columns[slot].Type}({columns[slot].Scale})"));
 }

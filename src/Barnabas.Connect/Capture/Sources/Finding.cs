@@ -6,5 +6,10 @@ namespace Barnabas.Connect.Capture.Sources;
 /// <param name="Sql">The statement that fixes the problem, if one exists.</param>
 internal sealed record Finding(bool IsError, string Problem, string? Sql = null)
 {
+    /// <summary>
+    /// True for an error that a running capture survives, such as a table that cannot be captured. It prevents only the first start.
+    /// </summary>
+    public bool IsTolerable { get; init; }
+
     public override string ToString() => Sql is null ? Problem : $"{Problem}; run: {Sql}";
 }

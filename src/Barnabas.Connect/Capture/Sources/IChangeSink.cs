@@ -30,7 +30,7 @@ internal interface IChangeSink
 
     /// <summary>
     /// Reports that the rows of a selected table changed without row events. The pipeline truncates the table's topic and reads the
-    /// table again, or warns under <c>snapshot=never</c>. The request is committed like an entry of <see cref="SetState"/>.
+    /// table again, or warns if <c>snapshot</c> forbids that. The request is committed like an entry of <see cref="SetState"/>.
     /// </summary>
     void RequestSnapshot(TableName table);
 

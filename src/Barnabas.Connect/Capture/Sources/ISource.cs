@@ -15,26 +15,37 @@ internal interface ISource
     /// <summary>Returns the current definitions of the tables that the settings select, and changes nothing.</summary>
     Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns the objects that the user can see, whether or not the settings select them, and changes nothing.</summary>
+    Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken);
+
     /// <summary>Parses a stored position, or the argument of <c>capture reset --to</c>.</summary>
+    /// <param name="text">The position.</param>
+    /// <param name="fingerprint">The stored <see cref="SourcePosition.Fingerprint"/>, or null.</param>
     /// <exception cref="ConnectException">The text is not a position of this kind of database.</exception>
-    SourcePosition ParsePosition(string text);
+    SourcePosition ParsePosition(string text, string? fingerprint = null);
 
     /// <summary>
-    /// Prepares a first start or a reset: creates or replaces the server's objects (publication and slot), and returns the
-    /// checkpoint to start from. After a crash, the call is repeated and may find its objects already there.
+    /// Prepares a first start: creates the server's objects (publication and slot), and returns the checkpoint to start from. That is
+    /// the position of an existing slot, or else the end of the log. After a crash, the call is repeated.
     /// </summary>
+    Task<SourceCheckpoint> InitializeAsync(CancellationToken cancellationToken);
+
+    /// <summary>Prepares the server's objects for another position, and returns the checkpoint to start from.</summary>
     /// <param name="position">The position to start from, which the server must still have, or null for the end of the log.</param>
+    /// <param name="state">The source's stored state, or null before the first start.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken);
+    Task<SourceCheckpoint> ResetAsync(
+        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken);
 
     /// <summary>
     /// Connects to a host that can continue from the checkpoint. It rejects a server with another identity, a server that lacks
-    /// transactions before the position, and a server that has discarded transactions after it.
+    /// transactions before the position or has others in their place, and a server that has discarded transactions after it.
     /// </summary>
     Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken);
 
     /// <summary>Removes the objects that the capture created on the server, and returns a description of each.</summary>
     /// <param name="execute">False to only list the objects.</param>
+    /// <param name="state">The source's stored state, or null before the first start.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken);
+    Task<IReadOnlyList<string>> DeleteAsync(bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken);
 }

@@ -24,9 +24,12 @@ internal interface ISourceSession : IAsyncDisposable
     /// </summary>
     Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns the current definitions of those of the tables that exist.</summary>
+    Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken);
+
     /// <summary>
-    /// Opens a consistent view of the tables. The stream waits between two transactions during the call, so the view's position
-    /// contains the stream's. At most one view is open at a time.
+    /// Opens a consistent view of the tables. The view may lack transactions that the stream has delivered, and the pipeline then
+    /// discards it. At most one view is open at a time.
     /// </summary>
     /// <param name="tables">One to 32 tables. Some may have been dropped.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

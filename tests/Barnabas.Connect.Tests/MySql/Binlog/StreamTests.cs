@@ -97,7 +97,9 @@ public sealed class StreamTests(PrivateServers servers)
 
         var statements = database.ReadTransactions().SelectMany(events => events).Where(next => next.Kind == BinlogEventKind.Query)
             .Select(next => QueryEvent.Parse(next, database.Collations)).Where(query => query.Sql.Contains("TABLE")).ToList();
-        Assert.Equal(new QueryEvent(database.Name, "CREATE TABLE 订单 (名 INT)", database.Session.ConnectionId, 4, 0), statements[0]);
+        Assert.Equal(
+            new QueryEvent(database.Name, "CREATE TABLE 订单 (名 INT)", database.Session.ConnectionId, 4, 0) { HasXid = true },
+            statements[0]);
         Assert.Matches("(?s)^CREATE TABLE .副本.*名", statements[1].Sql);
         Assert.Matches("^DROP TABLE .订单", statements[2].Sql);
     }

@@ -26,7 +26,7 @@ public sealed class CheckTests(PrivateServers servers)
     public async Task Each_wrong_setting_is_fixed_by_its_sql(MySqlFlavor flavor)
     {
         var database = new TestDatabase(servers[flavor], Table);
-        var start = await database.Source.InitializeAsync(null, default);
+        var start = await database.Source.InitializeAsync(default);
         database.Run("INSERT INTO t VALUES (0)");
         string[] wrong =
         [

@@ -113,14 +113,14 @@ public sealed class PrivateServerTests(PrivateServers servers)
     public async Task Purged_binlog_stops_a_capture_but_not_a_first_start(MySqlFlavor flavor)
     {
         var database = new TestDatabase(servers[flavor], Table);
-        var old = await database.Source.InitializeAsync(null, default);
+        var old = await database.Source.InitializeAsync(default);
         database.Run("INSERT INTO t VALUES (1, ''); FLUSH BINARY LOGS");
         Polling.Until(() =>
             database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
 
         var failure = await Assert.ThrowsAsync<ConnectException>(() => database.Source.ConnectAsync(old, default));
         Assert.Matches($"purged the binlog after position '{old.Position}'.*{Reset}", failure.Message);
-        await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(old.Position, default));
+        await Assert.ThrowsAsync<ConnectException>(() => database.Source.ResetAsync(old.Position, null, default));
         Assert.Equal(["Insert t 2,excluded"], await database.CaptureAsync("INSERT INTO t VALUES (2, '')"));
     }
 
@@ -133,7 +133,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
             + "SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=ON");
 
         // Skipped files without a transaction are harmless.
-        var start = await database.Source.InitializeAsync(null, default);
+        var start = await database.Source.InitializeAsync(default);
         RunWithoutGtids("SELECT 1");
         SourceCheckpoint streamed;
         await using (var stream = await database.StreamAsync(start))
@@ -143,7 +143,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
             streamed = stream.Checkpoint;
         }
 
-        var reset = await database.Source.InitializeAsync(null, default);
+        var reset = await database.Source.InitializeAsync(default);
         RunWithoutGtids("INSERT INTO t VALUES (2, '')");
         foreach (var checkpoint in new[] { streamed, reset })
         {
@@ -191,7 +191,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
     public async Task Old_time_format_without_a_definition_stops_the_capture()
     {
         var database = new TestDatabase(servers[MySqlFlavor.MariaDb]);
-        var start = await database.Source.InitializeAsync(null, default);
+        var start = await database.Source.InitializeAsync(default);
         database.Run("CREATE TABLE t (v TIME(2)); INSERT INTO t VALUES (1); DROP TABLE t");
         await using var stream = await database.StreamAsync(start);
         Assert.Contains("precision is unknown", await stream.WaitForFailureAsync<ConnectException>());
@@ -202,7 +202,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
     {
         var database = new TestDatabase(servers[MySqlFlavor.MariaDb], Table);
         var source = new MySqlSource(database.Settings) { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
-        var start = await source.InitializeAsync(null, default);
+        var start = await source.InitializeAsync(default);
         database.Run("INSERT INTO t VALUES (1, '')");
         await using var stream = new RecordedStream(database, await source.ConnectAsync(start, default), start);
         Polling.Until(() => stream.Checkpoint.Position != start.Position || stream.HasEnded);
@@ -236,7 +236,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
             database.Settings = database.Settings with { Source = database.Settings.Source with { Hosts = list } };
 
         // The new replica has logged nothing yet, but has every transaction.
-        var first = await database.Source.InitializeAsync(null, default);
+        var first = await database.Source.InitializeAsync(default);
         UseHosts(hosts[1]);
         await using var early = await database.StreamAsync(first);
 

@@ -208,7 +208,7 @@ public sealed class SnapshotTests
     {
         var database = new TestDatabase(MySqlFlavor.MariaDb, "CREATE TABLE t (id INT PRIMARY KEY, v CHAR(1) CHARSET keybcs2)");
         Assert.Contains(await database.Source.CheckAsync(default), finding => finding.IsError && finding.Problem.Contains("keybcs2"));
-        var start = await database.Source.InitializeAsync(null, default);
+        var start = await database.Source.InitializeAsync(default);
         database.Run("INSERT INTO t VALUES (1, 'a')");
         await using (var stream = await database.StreamAsync(start))
         {

@@ -76,7 +76,7 @@ public sealed class StreamTests
     public async Task Lagging_stream_takes_the_columns_from_each_event(MySqlFlavor flavor)
     {
         var database = new TestDatabase(flavor, "CREATE TABLE t (id INT PRIMARY KEY, v TINYINT(1), w VARCHAR(9))");
-        var start = await database.Source.InitializeAsync(null, default);
+        var start = await database.Source.InitializeAsync(default);
         database.Run("""
             INSERT INTO t VALUES (1, 1, 'a'); ALTER TABLE t ADD x INT AFTER id, DROP w; INSERT INTO t VALUES (2, 5, 0);
             ALTER TABLE t MODIFY v VARCHAR(3), MODIFY x BIGINT UNSIGNED; INSERT INTO t VALUES (3, 6, 'b')
@@ -145,7 +145,7 @@ public sealed class StreamTests
     public async Task Dropped_database_truncates_a_table_that_the_settings_added_later()
     {
         var database = new TestDatabase(MySqlFlavor.MariaDb, Table + "CREATE TABLE other (id INT)");
-        var start = await database.Source.InitializeAsync(null, default);
+        var start = await database.Source.InitializeAsync(default);
         database.Settings = database.Settings with { Tables = new TableFilter($"{database.Name}.other") };
         await using var stream = await database.StreamAsync(start);
         Assert.Equal(["Truncate other", "Other"], stream.Run($"DROP DATABASE {database.Name}"));

@@ -64,7 +64,7 @@ internal sealed class TestDatabase
     /// <summary>Starts to stream from a checkpoint, or from the end of the binlog.</summary>
     public async Task<RecordedStream> StreamAsync(SourceCheckpoint? checkpoint = null)
     {
-        checkpoint ??= await Source.InitializeAsync(null, default);
+        checkpoint ??= await Source.InitializeAsync(default);
         return new RecordedStream(this, await Source.ConnectAsync(checkpoint, default), checkpoint);
     }
 

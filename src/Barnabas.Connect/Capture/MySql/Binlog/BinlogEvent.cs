@@ -51,6 +51,9 @@ internal readonly struct BinlogEvent
     /// <summary>Whether the server allows a reader that does not know the type to skip the event.</summary>
     public bool IsIgnorable => (Bytes.Span[FlagsOffset] & 0x80) != 0;
 
+    /// <summary>Whether the statement, or an earlier one of the same stored routine, used a temporary table.</summary>
+    public bool IsThreadSpecific => (Bytes.Span[FlagsOffset] & 0x04) != 0;
+
     public ReadOnlySpan<byte> Body => Bytes.Span[HeaderBytes..];
 
     public BinlogEventKind Kind => Type switch

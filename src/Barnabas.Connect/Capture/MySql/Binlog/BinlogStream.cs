@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// </summary>
 internal sealed class BinlogStream : IDisposable
 {
-    private const byte DumpCommand = 0x12, DumpGtidCommand = 0x1E, FirstEventOffset = 4;
+    private const byte DumpCommand = 0x12, DumpGtidCommand = 0x1E, FirstEventOffset = 4, NonBlockingFlag = 1, EndOfFile = 0xFE;
     private const int MissedHeartbeats = 3;
 
     private readonly MySqlSession _session;
@@ -37,6 +37,49 @@ internal sealed class BinlogStream : IDisposable
     public static BinlogStream Start(MySqlSession session, GtidSet after, uint serverId, TimeSpan heartbeat)
     {
         ArgumentOutOfRangeException.ThrowIfZero(serverId);
+        return Request(session, after, serverId, heartbeat);
+    }
+
+    /// <summary>Requests the transactions up to the current end of the binlog, without ending the stream of any replica.</summary>
+    public static BinlogStream StartFinite(MySqlSession session, GtidSet after) => Request(session, after, 0, session.ReadTimeout);
+
+    /// <summary>Waits for the next event, which is valid until the next call.</summary>
+    public BinlogEvent Next() => TryNext(out var next) ? next : throw CreateEndError();
+
+    /// <summary>Waits for the next event, and returns false at the end of a finite stream.</summary>
+    public bool TryNext(out BinlogEvent next)
+    {
+        if (_framer.HasInnerEvent)
+        {
+            next = _framer.ReadInner();
+            return true;
+        }
+
+        var packet = _session.ReadPacket();
+        if (packet.Span is not [0, ..])
+        {
+            next = default;
+            return packet.Span is [EndOfFile, ..] ? false : throw CreateEndError();
+        }
+
+        // A server sends no heartbeats while it searches for the start, so the session's longer timeout applies until then.
+        next = _framer.Read(packet[1..]);
+        if (!_hasStarted && next.Kind != BinlogEventKind.Other)
+        {
+            (_hasStarted, _session.ReadTimeout) = (true, _silenceLimit);
+        }
+
+        return true;
+    }
+
+    /// <summary>Releases the buffers. Only the reading thread may call it.</summary>
+    public void Dispose() => _framer.Dispose();
+
+    private Exception CreateEndError() => _session.Fail(new EndOfStreamException("the server ended the binlog stream"));
+
+    private static BinlogStream Request(MySqlSession session, GtidSet after, uint serverId, TimeSpan heartbeat)
+    {
+        var flags = serverId == 0 ? NonBlockingFlag : (byte)0;
         var checksum = session.QueryValue("SELECT @@global.binlog_checksum") == "NONE" ? "NONE" : "CRC32";
         var nanoseconds = heartbeat.Ticks * TimeSpan.NanosecondsPerTick;
 
@@ -50,7 +93,7 @@ internal sealed class BinlogStream : IDisposable
         {
             // In strict mode, the server rejects a GTID that is missing from its history instead of starting at the next one.
             session.Execute($"SET @mariadb_slave_capability=4, @slave_connect_state='{after}', @slave_gtid_strict_mode=1");
-            session.SendCommand([DumpCommand, FirstEventOffset, 0, 0, 0, 0, 0, .. id]);
+            session.SendCommand([DumpCommand, FirstEventOffset, 0, 0, 0, flags, 0, .. id]);
         }
         else
         {
@@ -58,37 +101,10 @@ internal sealed class BinlogStream : IDisposable
             Span<byte> size = stackalloc byte[4];
             BinaryPrimitives.WriteInt32LittleEndian(size, set.Length);
 
-            // The command has no flags, and an empty file name.
-            session.SendCommand([DumpGtidCommand, 0, 0, .. id, 0, 0, 0, 0, FirstEventOffset, 0, 0, 0, 0, 0, 0, 0, .. size, .. set]);
+            // The command has an empty file name.
+            session.SendCommand([DumpGtidCommand, flags, 0, .. id, 0, 0, 0, 0, FirstEventOffset, 0, 0, 0, 0, 0, 0, 0, .. size, .. set]);
         }
 
         return new BinlogStream(session, checksum != "NONE", heartbeat * MissedHeartbeats);
     }
-
-    /// <summary>Waits for the next event, which is valid until the next call.</summary>
-    public BinlogEvent Next()
-    {
-        if (_framer.HasInnerEvent)
-        {
-            return _framer.ReadInner();
-        }
-
-        var packet = _session.ReadPacket();
-        if (packet.Span is not [0, ..])
-        {
-            throw _session.Fail(new EndOfStreamException("the server ended the binlog stream"));
-        }
-
-        // A server sends no heartbeats while it searches for the start, so the session's longer timeout applies until then.
-        var next = _framer.Read(packet[1..]);
-        if (!_hasStarted && next.Kind != BinlogEventKind.Other)
-        {
-            (_hasStarted, _session.ReadTimeout) = (true, _silenceLimit);
-        }
-
-        return next;
-    }
-
-    /// <summary>Releases the buffers. Only the reading thread may call it.</summary>
-    public void Dispose() => _framer.Dispose();
 }

@@ -33,6 +33,12 @@ internal abstract class GtidSet
 
     public abstract GtidSet Clone();
 
+    /// <summary>Returns the last transaction of each source or domain.</summary>
+    public abstract IEnumerable<Gtid> GetLast();
+
+    /// <summary>Returns a copy without a result of <see cref="GetLast"/>. MariaDB's previous GTID is a guess.</summary>
+    public abstract GtidSet WithoutLast(Gtid gtid);
+
     /// <summary>Adds the text between two commas. Returns false if the text is invalid.</summary>
     protected abstract bool TryAddEntry(string entry);
 }

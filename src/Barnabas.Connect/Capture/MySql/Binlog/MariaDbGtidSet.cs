@@ -31,6 +31,20 @@ internal sealed class MariaDbGtidSet : GtidSet
         return copy;
     }
 
+    public override IEnumerable<Gtid> GetLast() => Last;
+
+    public override GtidSet WithoutLast(Gtid gtid)
+    {
+        var copy = (MariaDbGtidSet)Clone();
+        copy._last.Remove(gtid.Domain);
+        if (gtid.Number > 1)
+        {
+            copy.Add(new Gtid(gtid.Domain, gtid.ServerId, gtid.Number - 1));
+        }
+
+        return copy;
+    }
+
     public override string ToString() => string.Join(',', Last);
 
     protected override bool TryAddEntry(string entry) =>

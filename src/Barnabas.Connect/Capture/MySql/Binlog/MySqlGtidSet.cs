@@ -40,6 +40,27 @@ internal sealed class MySqlGtidSet : GtidSet
         return copy;
     }
 
+    public override IEnumerable<Gtid> GetLast() => Sorted.Select(entry => new Gtid(entry.Key.Source, entry.Key.Tag, entry.Value[^1].Last));
+
+    public override GtidSet WithoutLast(Gtid gtid)
+    {
+        var copy = (MySqlGtidSet)Clone();
+        var key = (gtid.Source, gtid.Tag!);
+        var intervals = copy._intervals[key];
+        var first = intervals[^1].First;
+        intervals.RemoveAt(intervals.Count - 1);
+        if (first < gtid.Number)
+        {
+            intervals.Add((first, gtid.Number - 1));
+        }
+        else if (intervals.Count == 0)
+        {
+            copy._intervals.Remove(key);
+        }
+
+        return copy;
+    }
+
     public override string ToString()
     {
         var text = new StringBuilder();

@@ -44,7 +44,11 @@ internal static class SettingChecks
         {
             if (values.TryGetValue(name, out var actual) && actual != value)
             {
-                yield return new Finding(true, $"{name} is {actual}{persistence}", $"{set} {name}={value}");
+                // The stream detects each transaction that one of the row settings affects.
+                yield return new Finding(true, $"{name} is {actual}{persistence}", $"{set} {name}={value}")
+                {
+                    IsTolerable = name is "binlog_format" or "binlog_row_image" or "binlog_row_metadata",
+                };
             }
         }
 

@@ -33,8 +33,13 @@ internal static class TableChecks
             return [new Finding(false, "tables matches no table that the user can see; check the patterns and the privilege SELECT")];
         }
 
+        return Check(session, settings, grants, tables);
+    }
+
+    public static IEnumerable<Finding> Check(MySqlSession session, CaptureSettings settings, GrantChecks grants, List<TableName> tables)
+    {
         string[] databases = [.. tables.Select(table => table.Schema).Distinct()];
-        return
+        Finding[] findings =
         [
             .. CheckBinlogFilters(grants, databases),
             .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
@@ -47,6 +52,7 @@ internal static class TableChecks
                 _ => [grants.CreateFinding(settings.TakesSnapshots, "SELECT", Catalog.Quote(table))],
             }),
         ];
+        return findings.Select(finding => finding with { IsTolerable = true });
     }
 
     private static IEnumerable<Finding> CheckBinlogFilters(GrantChecks grants, string[] databases) =>

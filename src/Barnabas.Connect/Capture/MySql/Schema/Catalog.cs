@@ -2,6 +2,7 @@ using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql.Statements;
 using Barnabas.Connect.Capture.MySql.Wire;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.MySql.Schema;
 
@@ -18,13 +19,33 @@ internal static class Catalog
         table.Schema is not ("mysql" or "sys" or "information_schema" or "performance_schema") && filter.Includes(table);
 
     /// <summary>Returns the captured tables that the user can see, ordered by name.</summary>
-    public static List<TableName> ListTables(MySqlSession session, TableFilter filter)
+    public static List<TableName> ListTables(MySqlSession session, TableFilter filter) =>
+    [
+        .. ListObjects(session).Where(item => item.Kind == ObjectKind.Table && filter.Includes(item.Name)).Select(item => item.Name)
+            .OrderBy(table => table.ToString(), StringComparer.Ordinal),
+    ];
+
+    /// <summary>Returns the tables, views and sequences that the user can see, outside the server's own databases.</summary>
+    public static List<CatalogObject> ListObjects(MySqlSession session) => session.Query(
+        "SELECT table_schema, table_name, table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') FROM information_schema.tables "
+        + "WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')")
+        .ConvertAll(row => new CatalogObject(new TableName(row[0]!, row[1]!), row[2] == "1" ? ObjectKind.Table : ObjectKind.Other));
+
+    /// <summary>Returns the same objects, with the columns that the filter could exclude.</summary>
+    public static List<CatalogObject> ListObjectsWithColumns(MySqlSession session, TableFilter filter)
     {
-        var rows = session.Query(
-            "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') "
-            + "AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')");
-        return [.. rows.Select(row => new TableName(row[0]!, row[1]!)).Where(table => IsCaptured(filter, table))
-            .OrderBy(table => table.ToString(), StringComparer.Ordinal)];
+        var objects = ListObjects(session);
+        var databases = objects.Where(item => filter.Includes(item.Name)).Select(item => SqlText.QuoteString(item.Name.Schema)).ToHashSet();
+        if (filter.ExcludedColumns.Count == 0 || databases.Count == 0)
+        {
+            return objects;
+        }
+
+        var columns = session.Query(
+            "SELECT table_schema, table_name, column_name FROM information_schema.columns "
+            + $"WHERE table_schema IN ({string.Join(", ", databases)})")
+            .ToLookup(row => new TableName(row[0]!, row[1]!), row => row[2]!);
+        return objects.ConvertAll(item => item with { Columns = [.. columns[item.Name]] });
     }
 
     /// <summary>Returns the server's estimate of a table's rows, or null.</summary>
@@ -33,6 +54,12 @@ internal static class Catalog
             $"SELECT table_rows FROM information_schema.tables WHERE table_schema={SqlText.QuoteString(table.Schema)} "
             + $"AND table_name={SqlText.QuoteString(table.Name)}"),
         out var rows) ? rows : null;
+
+    /// <summary>Returns true if a name belongs to a view or a sequence.</summary>
+    public static bool IsOtherObject(MySqlSession session, TableName name) => session.Query(
+        $"SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema={SqlText.QuoteString(name.Schema)} "
+        + $"AND table_name={SqlText.QuoteString(name.Name)} AND table_type IN ('VIEW', 'SEQUENCE')")
+        .Exists(row => row[0] == name.Schema && row[1] == name.Name);
 
     /// <summary>Returns true if the error reports a missing privilege for a table.</summary>
     public static bool IsDenied(MySqlServerException error) =>

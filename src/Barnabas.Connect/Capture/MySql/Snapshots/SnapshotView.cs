@@ -38,7 +38,7 @@ internal sealed class SnapshotView : ISnapshotView
         {
             guard.Execute(ShortLockWait);
             guard.Execute("START TRANSACTION READ ONLY");
-            _tables = [.. tables.Where(table => TryLockMetadata(guard, table))];
+            _tables = [.. tables.Where(table => !Catalog.IsOtherObject(guard, table) && TryLockMetadata(guard, table))];
             if (!session.IsMariaDb && _tables.Count > 0)
             {
                 guard.Execute("COMMIT");
@@ -87,7 +87,8 @@ internal sealed class SnapshotView : ISnapshotView
         {
             session.Dispose();
             if (error is MySqlServerException server && (Catalog.IsMissing(server)
-                || server.Code is ErrorCodes.LockWaitTimeout or ErrorCodes.Deadlock or ErrorCodes.TableDefinitionChanged))
+                || server.Code is ErrorCodes.LockWaitTimeout or ErrorCodes.Deadlock or ErrorCodes.TableDefinitionChanged
+                    or ErrorCodes.WrongObjectKind))
             {
                 return null;
             }

@@ -49,4 +49,22 @@ internal sealed record Statement(StatementKind Kind, IReadOnlyList<TableName> Ta
 
     /// <summary>True if DDL adds or removes rows without logging them, as DROP PARTITION does.</summary>
     public bool ReplacesRows { get; init; }
+
+    /// <summary>True for CREATE TABLE IF NOT EXISTS, unless it is known that the statement has created the table.</summary>
+    public bool MayHaveExisted { get; init; }
+
+    /// <summary>The table whose definition CREATE TABLE … LIKE copies, or null.</summary>
+    public TableName? Template { get; init; }
+
+    /// <summary>The columns of the first table that ALTER TABLE renames.</summary>
+    public IReadOnlyList<(string From, string To)> RenamedColumns { get; init; } = [];
+
+    /// <summary>The objects other than tables that an ignored statement creates or drops, or null.</summary>
+    public ObjectChange? Objects { get; init; }
 }
+
+/// <summary>Objects that share the names and some statements of tables. Immutable.</summary>
+/// <param name="IsTemporary">True for temporary tables, and false for views and sequences.</param>
+/// <param name="Exists">True if the statement creates the objects, and false if it drops them.</param>
+/// <param name="Names">The objects.</param>
+internal sealed record ObjectChange(bool IsTemporary, bool Exists, IReadOnlyList<TableName> Names);

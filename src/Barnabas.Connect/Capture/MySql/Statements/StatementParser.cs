@@ -153,11 +153,26 @@ internal sealed class StatementParser
 
         if (_tokens.TryTake("TABLE"))
         {
+            var isConditional = _tokens.Current.Is("IF");
             SkipIfExists();
             TakeTable();
+            _tokens.TryTake("(");
+            TableName? template = _tokens.TryTake("LIKE") ? ReadName() : null;
 
             // With row logging, the server removes the SELECT from the statement and logs the rows.
-            return _tokens.SkipPast("SELECT") ? Create(StatementKind.RowChange) : Create(StatementKind.CreateTable, replaces);
+            return _tokens.SkipPast("SELECT") ? Create(StatementKind.RowChange)
+                : Create(StatementKind.CreateTable, replaces) with { MayHaveExisted = isConditional, Template = template };
+        }
+
+        // The server writes the options of a view itself, and always ends them with SQL SECURITY.
+        if (_tokens.TryTake("ALGORITHM") && _tokens.SkipPast("SECURITY"))
+        {
+            _tokens.Take();
+        }
+
+        if (TryParseObjects(exists: true) is { } objects)
+        {
+            return objects;
         }
 
         _tokens.Skip("ONLINE", "OFFLINE", "UNIQUE", "FULLTEXT", "SPATIAL", "VECTOR");
@@ -183,10 +198,20 @@ internal sealed class StatementParser
         SkipIfExists();
         TakeTable();
         var isRename = false;
+        var isReorganization = false;
+        List<(string From, string To)> columns = [];
         while (!_tokens.IsAtEnd)
         {
             var token = _tokens.Take();
-            if (token.Is("RENAME") && !_tokens.TryTake("COLUMN", "INDEX", "KEY"))
+            if (token.Is("CHANGE") || (token.Is("RENAME") && _tokens.Current.Is("COLUMN")))
+            {
+                _tokens.TryTake("COLUMN");
+                SkipIfExists();
+                var from = ReadColumn();
+                _tokens.TryTake("TO");
+                columns.Add((from, ReadColumn()));
+            }
+            else if (token.Is("RENAME") && !_tokens.TryTake("INDEX", "KEY"))
             {
                 _tokens.Skip("TO", "AS", "=");
                 _tables.RemoveRange(1, _tables.Count - 1);
@@ -203,9 +228,20 @@ internal sealed class StatementParser
             {
                 replacesRows |= _tokens.Current.Is("PARTITION") || (token.Is("IMPORT") && _tokens.Current.Is("TABLESPACE"));
             }
+            else if (token.Is("ENGINE"))
+            {
+                _tokens.TryTake("=");
+                replacesRows |= _tokens.Current.Text.Equals("BLACKHOLE", StringComparison.OrdinalIgnoreCase);
+            }
+            else
+            {
+                // The server deletes the rows whose list value no new partition has. Ranges must keep their bounds.
+                isReorganization |= token.Is("REORGANIZE");
+                replacesRows |= isReorganization && token.Is("VALUES") && _tokens.Current.Is("IN");
+            }
         }
 
-        return Create(isRename ? StatementKind.RenameTable : StatementKind.AlterTable, replacesRows);
+        return Create(isRename ? StatementKind.RenameTable : StatementKind.AlterTable, replacesRows) with { RenamedColumns = columns };
     }
 
     private Statement ParseDrop()
@@ -213,6 +249,11 @@ internal sealed class StatementParser
         if (_tokens.TryTake("DATABASE", "SCHEMA"))
         {
             return ParseDatabase(StatementKind.DropDatabase);
+        }
+
+        if (TryParseObjects(exists: false) is { } objects)
+        {
+            return objects;
         }
 
         if (!_tokens.TryTake("TABLE", "TABLES"))
@@ -228,6 +269,25 @@ internal sealed class StatementParser
         }
         while (_tokens.TryTake(","));
         return Create(StatementKind.DropTable);
+    }
+
+    /// <summary>Parses the rest of a CREATE or DROP statement if it concerns temporary tables, views or sequences.</summary>
+    private Statement? TryParseObjects(bool exists)
+    {
+        var isTemporary = _tokens.TryTake("TEMPORARY");
+        if (!_tokens.TryTake("VIEW", "SEQUENCE") && !(isTemporary && _tokens.TryTake("TABLE", "TABLES")))
+        {
+            return null;
+        }
+
+        SkipIfExists();
+        List<TableName> names = [ReadName()];
+        while (_tokens.TryTake(","))
+        {
+            names.Add(ReadName());
+        }
+
+        return Create(StatementKind.Ignored) with { Objects = new ObjectChange(isTemporary, exists, names) };
     }
 
     private Statement ParseRename()
@@ -286,11 +346,25 @@ internal sealed class StatementParser
         }
     }
 
-    private void TakeTable()
+    // MariaDB accepts a column with its table and database.
+    private string ReadColumn()
+    {
+        var name = _tokens.Take().Text;
+        while (_tokens.TryTake("."))
+        {
+            name = _tokens.Take().Text;
+        }
+
+        return name;
+    }
+
+    private void TakeTable() => _tables.Add(ReadName());
+
+    private TableName ReadName()
     {
         // MariaDB accepts .table for a table of the default database.
         var first = _tokens.Current.Is(".") ? _database : _tokens.Take().Text;
         var isQualified = _tokens.TryTake(".") && _tokens.Current.IsIdentifier;
-        _tables.Add(isQualified ? new TableName(first, _tokens.Take().Text) : new TableName(_database, first));
+        return isQualified ? new TableName(first, _tokens.Take().Text) : new TableName(_database, first);
     }
 }

@@ -9,9 +9,9 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts layouts, IChangeSink sink)
 {
     /// <summary>Publishes a DDL or TRUNCATE statement. The change already has the fields of its event.</summary>
-    public void Publish(Change change, QueryEvent query)
+    public void Publish(Change change, QueryEvent query, Statement statement)
     {
-        var statement = context.Parse(query);
+        change.MayHaveExisted = statement.MayHaveExisted;
         (change.Before, change.After, change.Sql, change.Thread, change.RowIndex) = (null, null, query.Sql, query.ThreadId, 0);
         var captured = statement.Tables.Where(context.IsCaptured).ToList();
         switch (statement.Kind)

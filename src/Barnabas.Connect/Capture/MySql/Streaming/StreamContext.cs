@@ -1,9 +1,11 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Checks;
 using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Statements;
 using Barnabas.Connect.Capture.MySql.Wire;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.MySql.Streaming;
 
@@ -23,8 +25,15 @@ internal sealed class StreamContext(
 
     public TableFilter Filter { get; } = filter;
 
-    /// <summary>The captured tables that existed when the session began.</summary>
-    public IReadOnlyList<TableName> InitialTables { get; } = Catalog.ListTables(session, filter);
+    public required uint ServerId { get; init; }
+
+    /// <summary>The names that <see cref="Filter"/> follows.</summary>
+    public required FormerNames FormerNames { get; init; }
+
+    public required ChangedTables ChangedTables { get; init; }
+
+    /// <summary>The objects that existed when the session began.</summary>
+    public IReadOnlyList<CatalogObject> InitialObjects { get; } = Catalog.ListObjects(session);
 
     public bool IsCaptured(TableName table) => Catalog.IsCaptured(Filter, table);
 
@@ -34,8 +43,12 @@ internal sealed class StreamContext(
         var statement = StatementParser.Parse(query.Sql, query.Database, query.SqlMode, IsMariaDb);
         return !_storesLowerCaseNames ? statement : statement with
         {
-            Tables = [.. statement.Tables.Select(table => new TableName(table.Schema.ToLowerInvariant(), table.Name.ToLowerInvariant()))],
+            Tables = [.. statement.Tables.Select(ToLower)],
+            Template = statement.Template is { } template ? ToLower(template) : null,
+            Objects = statement.Objects is { } objects ? objects with { Names = [.. objects.Names.Select(ToLower)] } : null,
         };
+
+        static TableName ToLower(TableName table) => new(table.Schema.ToLowerInvariant(), table.Name.ToLowerInvariant());
     }
 
     /// <summary>Runs queries in a new session. The stream needs one so rarely that an open session would time out.</summary>

@@ -30,17 +30,23 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
     /// <summary>Stores the tables that a change of the settings has added, so that DROP DATABASE finds them.</summary>
     public void AddInitialTables()
     {
-        foreach (var table in context.InitialTables.Where(table => !_details.ContainsKey(table)))
+        foreach (var item in context.InitialObjects.Where(item => item.Kind == ObjectKind.Table))
         {
-            MarkChanged(table);
+            if (!Contains(item.Name) && context.IsCaptured(item.Name))
+            {
+                MarkOutdated(item.Name);
+            }
         }
     }
+
+    /// <summary>Returns true if a captured table is known to have this name.</summary>
+    public bool Contains(TableName table) => _details.ContainsKey(table);
 
     /// <summary>Notes that DDL has created or changed a table.</summary>
     public void MarkChanged(TableName table)
     {
-        _layouts.Remove(table);
-        Store(new StoredDetails(table, _details.GetValueOrDefault(table)?.Columns ?? [], IsOutdated: true));
+        context.ChangedTables.Add(table);
+        MarkOutdated(table);
     }
 
     /// <summary>Notes that a table no longer exists.</summary>
@@ -55,6 +61,12 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
     public List<TableName> GetTables(string database) =>
         [.. _details.Keys.Where(table => table.Schema == database && context.IsCaptured(table))
             .OrderBy(table => table.Name, StringComparer.Ordinal)];
+
+    private void MarkOutdated(TableName table)
+    {
+        _layouts.Remove(table);
+        Store(new StoredDetails(table, _details.GetValueOrDefault(table)?.Columns ?? [], IsOutdated: true));
+    }
 
     private RowLayout? Create(TableName name, BinlogColumn[] logged)
     {

@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Statements;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 
@@ -10,13 +11,16 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 internal sealed class TransactionPublisher(
     StreamContext context, MappedTables tables, TableLayouts layouts, IChangeSink sink, CancellationToken cancellationToken)
 {
-    private readonly SchemaChangePublisher _statements = new(context, layouts, sink);
+    private readonly SchemaChangePublisher _schemaChanges = new(context, layouts, sink);
     private readonly RowsDecoder _decoder = new();
     private readonly Change _change = new();
     private readonly Row _before = new(), _after = new();
 
     /// <summary>The connection that ran the current transaction, if the binlog has it.</summary>
     public long? Thread { get; set; }
+
+    /// <summary>The meaning of each spooled statement of the current transaction, by its offset in the binlog.</summary>
+    public Dictionary<long, Statement> Statements { get; } = [];
 
     /// <summary>Begins the transaction and writes its changes. The caller commits it.</summary>
     /// <param name="start">The first event of the transaction.</param>
@@ -41,7 +45,7 @@ internal sealed class TransactionPublisher(
             }
             else if (next.Kind == BinlogEventKind.Query)
             {
-                _statements.Publish(_change, QueryEvent.Parse(next, context.Collations));
+                _schemaChanges.Publish(_change, QueryEvent.Parse(next, context.Collations), Statements[position]);
             }
             else if (tables.Find(next)?.Layout is { } layout)
             {

@@ -13,16 +13,18 @@ internal sealed class TransactionReader : IDisposable
 {
     private const int MaxSavepoints = 1 << 18;
 
-    private readonly GtidSet _executed;
     private readonly StreamContext _context;
     private readonly MappedTables _tables;
     private readonly TableLayouts _layouts;
     private readonly IChangeSink _sink;
     private readonly TransactionPublisher _publisher;
     private readonly PreparedTransactions _prepared;
+    private readonly OtherObjects _objects;
+    private readonly NameFollower _names;
     private readonly EventSpool _spool = new();
     private readonly Dictionary<string, long> _savepoints = new(StringComparer.OrdinalIgnoreCase);
     private GtidEvent _start;
+    private TransactionDigest _digest;
     private string? _file;
     private bool _isOpen;
     private bool _isSingleStatement;
@@ -33,7 +35,8 @@ internal sealed class TransactionReader : IDisposable
         (Position, _context, _sink) = ((GtidPosition)checkpoint.Position, context, sink);
         (_tables, _layouts) = (new MappedTables(context), new TableLayouts(context, checkpoint.State, sink));
         _layouts.AddInitialTables();
-        _executed = Position.ToSet();
+        _objects = new OtherObjects(context, _layouts, checkpoint.State, sink);
+        _names = new NameFollower(context, sink);
         _publisher = new TransactionPublisher(context, _tables, _layouts, sink, cancellationToken);
         _prepared = new PreparedTransactions(checkpoint.State, sink);
     }
@@ -49,6 +52,7 @@ internal sealed class TransactionReader : IDisposable
             throw new BinlogException("the event belongs to no transaction");
         }
 
+        _digest.Add(next);
         switch (next.Kind)
         {
             case BinlogEventKind.Heartbeat when !_isOpen:
@@ -93,6 +97,8 @@ internal sealed class TransactionReader : IDisposable
         _savepoints.Clear();
         _tables.Trim();
         _publisher.Thread = null;
+        _publisher.Statements.Clear();
+        _digest = TransactionDigest.Start(start);
 
         // MariaDB's GTID event replaces BEGIN. In MySQL, a transaction is one statement unless BEGIN follows.
         (_start, _file, _isOpen, _isSingleStatement) = (start, file, true, start.IsStandalone || !_context.IsMariaDb);
@@ -102,6 +108,19 @@ internal sealed class TransactionReader : IDisposable
     {
         var query = QueryEvent.Parse(next, _context.Collations);
         var statement = _context.Parse(query);
+
+        // Only a statement that has created its table has an XID, or is followed by rows.
+        if (statement.MayHaveExisted && (query.HasXid || !_isSingleStatement))
+        {
+            statement = statement with { MayHaveExisted = false };
+        }
+
+        if (!_start.IsUncommittedAlter)
+        {
+            statement = _objects.Resolve(statement, next, query);
+            _names.Apply(statement);
+        }
+
         switch (statement.Kind)
         {
             case StatementKind.Begin:
@@ -136,6 +155,7 @@ internal sealed class TransactionReader : IDisposable
                 break;
             case not StatementKind.Ignored when !_start.IsUncommittedAlter && IsCaptured(statement):
                 _spool.Append(next.Bytes.Span, next.Position);
+                _publisher.Statements[next.Position] = statement;
                 break;
         }
 
@@ -215,8 +235,7 @@ internal sealed class TransactionReader : IDisposable
     private void Commit(long? filePosition = null)
     {
         _isOpen = false;
-        _executed.Add(_start.Gtid);
-        var position = new GtidPosition(_executed.Clone());
+        var position = Position.Append(_start.Gtid, _context.ServerId, _digest);
         if (_spool.Length == 0)
         {
             Position = position;

@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Runtime;
 
@@ -13,12 +14,13 @@ internal sealed class SnapshotLedger
             : string.CompareOrdinal(left.Name, right.Name)));
 
     private readonly HashSet<TableName> _changed = [];
-    private readonly bool _takesSnapshots;
+    private readonly SnapshotMode _mode;
+    private Table? _lastObserved;
     private int _done;
 
-    public SnapshotLedger(IEnumerable<StoredTable> stored, bool takesSnapshots)
+    public SnapshotLedger(IEnumerable<StoredTable> stored, SnapshotMode mode)
     {
-        _takesSnapshots = takesSnapshots;
+        _mode = mode;
         foreach (var table in stored)
         {
             Set(table);
@@ -37,17 +39,40 @@ internal sealed class SnapshotLedger
 
     public StoredTable this[TableName name] => _tables[name];
 
-    public SnapshotProgress GetProgress() => _pending.Count == 0
-        ? new SnapshotProgress(_done, 0)
-        : new SnapshotProgress(
-            _done, _pending.Count, _pending.Min.ToString(), _tables[_pending.Min].Rows,
-            Estimate.Table == _pending.Min ? Estimate.Rows : null);
+    /// <summary>The tables whose topics have rows, but whose key is not known.</summary>
+    public List<TableName> UnknownKeys =>
+        [.. _tables.Values.Where(table => table is { Stage: TableStage.Done, KeyDefinition: null }).Select(table => table.Name)];
+
+    public SnapshotProgress GetProgress()
+    {
+        if (_pending.Count == 0)
+        {
+            return new SnapshotProgress(_done, 0);
+        }
+
+        var (table, estimate) = _pending.Contains(Estimate.Table) ? Estimate : (_pending.Min, null);
+        return new SnapshotProgress(_done, _pending.Count, table.ToString(), _tables[table].Rows, estimate);
+    }
+
+    /// <summary>Schedules a snapshot that replaces a table's rows. Returns false if <c>snapshot</c> forbids that.</summary>
+    public bool TryRepeat(TableName name)
+    {
+        var isUnread = _tables.GetValueOrDefault(name) is null or { Stage: TableStage.Pending };
+        var isAllowed = _mode == SnapshotMode.Initial || (_mode == SnapshotMode.Once && isUnread);
+        if (isAllowed)
+        {
+            Set(StoredTable.Repeat(name));
+        }
+
+        return isAllowed;
+    }
 
     public void Set(StoredTable table)
     {
         _done += (table.Stage == TableStage.Done ? 1 : 0) - (_tables.GetValueOrDefault(table.Name)?.Stage == TableStage.Done ? 1 : 0);
         _tables[table.Name] = table;
         _changed.Add(table.Name);
+        _lastObserved = null;
         _ = table.Stage == TableStage.Pending ? _pending.Add(table.Name) : _pending.Remove(table.Name);
     }
 
@@ -56,7 +81,8 @@ internal sealed class SnapshotLedger
     /// <summary>Schedules a snapshot of each listed table that is new or has returned.</summary>
     /// <param name="listed">The tables that the source has listed.</param>
     /// <param name="skipsSnapshot">True to accept the tables without a snapshot.</param>
-    public void AddListed(IReadOnlyList<TableName> listed, bool skipsSnapshot)
+    /// <param name="onUnread">Receives each table that has returned, and that <c>snapshot=once</c> forbids reading again.</param>
+    public void AddListed(IReadOnlyList<TableName> listed, bool skipsSnapshot, Action<TableName> onUnread)
     {
         foreach (var name in listed)
         {
@@ -66,8 +92,19 @@ internal sealed class SnapshotLedger
                 continue;
             }
 
-            Set(skipsSnapshot || !_takesSnapshots ? new StoredTable(name.Schema, name.Name, TableStage.Done)
-                : StoredTable.Repeat(name) with { TruncatesFirst = stage == TableStage.Gone });
+            if (skipsSnapshot || _mode == SnapshotMode.Never)
+            {
+                SetStage(name, TableStage.Done);
+            }
+            else if (stage is null)
+            {
+                SetStage(name, TableStage.Pending);
+            }
+            else if (!TryRepeat(name))
+            {
+                SetStage(name, TableStage.Done);
+                onUnread(name);
+            }
         }
     }
 
@@ -80,26 +117,47 @@ internal sealed class SnapshotLedger
         }
     }
 
-    /// <summary>Applies a streamed change that is a DDL statement or belongs to a table without a key.</summary>
-    public void Observe(Change change)
+    /// <summary>Applies a streamed DDL statement or truncation.</summary>
+    public void ObserveStatement(Change change)
     {
-        var name = change.Table.Name;
-        var table = _tables.GetValueOrDefault(name);
-        if (change.Kind == ChangeKind.Ddl)
+        var table = _tables.GetValueOrDefault(change.Table.Name);
+        if (change.Kind == ChangeKind.Truncate && table is { Stage: TableStage.Done, KeyDefinition: not null })
         {
-            // The stream has every row of a table that it saw created. MySQL also logs IF NOT EXISTS for a table that exists.
-            if (change.Ddl == DdlKind.CreateTable && table is not { TruncatesFirst: true }
-                && change.Sql?.Contains("EXISTS", StringComparison.OrdinalIgnoreCase) == false)
-            {
-                SetStage(name, TableStage.Done);
-            }
+            // An empty table may continue with any key.
+            Set(table with { KeyDefinition = null });
         }
-        else if (change.Kind != ChangeKind.Truncate
-            && (table is null ? _takesSnapshots : table is { Stage: TableStage.Pending, TruncatesFirst: false }))
+        else if (change is { Kind: ChangeKind.Ddl, Ddl: DdlKind.CreateTable, MayHaveExisted: false }
+            && table is not { TruncatesFirst: true })
+        {
+            // The stream has every row of a table that it saw created.
+            SetStage(change.Table.Name, TableStage.Done);
+        }
+    }
+
+    /// <summary>Applies a streamed row, and returns true if the rows in its topic have a key with another definition.</summary>
+    public bool ObserveRow(Table definition)
+    {
+        if (ReferenceEquals(definition, _lastObserved))
+        {
+            return false;
+        }
+
+        var table = _tables.GetValueOrDefault(definition.Name);
+        var isRedefined = false;
+        if (definition.Key.Length == 0
+            && (table is null ? _mode != SnapshotMode.Never : table is { Stage: TableStage.Pending, TruncatesFirst: false }))
         {
             // Without a key, a consumer could not recognize this row when the snapshot repeats it.
-            Set(StoredTable.Repeat(name));
+            Set(StoredTable.Repeat(definition.Name));
         }
+        else if (table is { Stage: not TableStage.Gone, TruncatesFirst: false } && table.KeyDefinition != definition.KeyDefinition)
+        {
+            isRedefined = table.KeyDefinition is not null;
+            Set(table with { KeyDefinition = definition.KeyDefinition });
+        }
+
+        _lastObserved = definition;
+        return isRedefined;
     }
 
     /// <summary>Adds the changed entries to the open transaction.</summary>

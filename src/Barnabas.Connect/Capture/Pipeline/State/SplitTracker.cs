@@ -18,6 +18,9 @@ internal sealed class SplitTracker(Dictionary<string, Dictionary<string, long>>?
     /// <summary>The ID of the current transaction, or null between transactions.</summary>
     public string? TransactionId { get; private set; }
 
+    /// <summary>Returns the transactions that are not before the position, but may have published changes.</summary>
+    public string[] GetUnfinished() => TransactionId is null ? [.. _published.Keys] : [.. _published.Keys, TransactionId];
+
     public void Begin(string transactionId)
     {
         TransactionId = transactionId;

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Runtime;
 
@@ -22,8 +23,27 @@ internal sealed record StoredCheckpoint(string Identity, string Position, long S
     /// </summary>
     public Dictionary<string, Dictionary<string, long>>? Split { get; init; }
 
+    /// <summary>The <see cref="Sources.SourcePosition.Fingerprint"/> of the position.</summary>
+    public string? Fingerprint { get; init; }
+
     /// <summary>True if the tables of the next listing need no snapshot, because the first start was a reset to a position.</summary>
     public bool SkipsSnapshot { get; init; }
+}
+
+/// <summary>The settings with which the capture last started.</summary>
+/// <param name="Exclusions">The entries of <c>tables.exclude</c> and <c>columns.exclude</c>. A reset empties the list.</param>
+/// <param name="Format">The format, or null if the capture has been reset but has never run.</param>
+internal sealed record StoredSettings(string[] Exclusions, CaptureFormat? Format = null);
+
+/// <summary>The last record that the capture has committed to a partition.</summary>
+/// <param name="Topic">The topic.</param>
+/// <param name="Partition">The partition.</param>
+/// <param name="Offset">The offset of the record.</param>
+/// <param name="Sequence">The <c>barnabas.seq</c> of the record.</param>
+internal sealed record StoredTail(string Topic, int Partition, long Offset, long Sequence)
+{
+    [JsonIgnore]
+    public string Key => $"{StateRecords.TailPrefix}{Topic}/{Partition}";
 }
 
 /// <summary>Whether a table needs a snapshot.</summary>
@@ -47,6 +67,9 @@ internal sealed record StoredTable(string Schema, string Table, TableStage Stage
 
     public long Rows { get; init; }
 
+    /// <summary>The <see cref="Capture.Rows.Table.KeyDefinition"/> of the rows in the table's topic, or null if it is not known.</summary>
+    public string? KeyDefinition { get; init; }
+
     [JsonIgnore]
     public TableName Name => new(Schema, Table);
 
@@ -61,10 +84,14 @@ internal sealed record StoredTable(string Schema, string Table, TableStage Stage
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull, GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(StoredCheckpoint))]
 [JsonSerializable(typeof(StoredTable))]
+[JsonSerializable(typeof(StoredSettings))]
+[JsonSerializable(typeof(StoredTail))]
 [JsonSerializable(typeof(CaptureStatus))]
 internal sealed partial class StateRecords : JsonSerializerContext
 {
     public const string CheckpointKey = "checkpoint";
+    public const string SettingsKey = "settings";
+    public const string TailPrefix = "tail/";
     public const string TablePrefix = "table/";
     public const string SourcePrefix = "source/";
 
@@ -73,6 +100,10 @@ internal sealed partial class StateRecords : JsonSerializerContext
     public static byte[] Write(StoredCheckpoint value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredCheckpoint);
 
     public static byte[] Write(StoredTable value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredTable);
+
+    public static byte[] Write(StoredSettings value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredSettings);
+
+    public static byte[] Write(StoredTail value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredTail);
 
     public static byte[] Write(CaptureStatus value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.CaptureStatus);
 

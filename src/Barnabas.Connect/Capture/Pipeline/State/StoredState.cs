@@ -5,6 +5,8 @@ namespace Barnabas.Connect.Capture.Pipeline.State;
 /// <summary>The committed entries of the state topic at one offset. Immutable.</summary>
 internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
 {
+    public static StoredState Empty { get; } = new(new Dictionary<string, byte[]>());
+
     /// <summary>Returns the checkpoint, or null before the first start.</summary>
     /// <exception cref="ConnectException">A newer version wrote the checkpoint, or the checkpoint was removed.</exception>
     public StoredCheckpoint? ReadCheckpoint()
@@ -22,9 +24,22 @@ internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
             + "Run the version of Barnabas that wrote the state.");
     }
 
+    public bool HasCheckpoint => entries.ContainsKey(StateRecords.CheckpointKey);
+
+    /// <summary>False before the first start, also after a reset has set the first position.</summary>
+    public bool HasRun => HasCheckpoint && ReadSettings() is not { Format: null };
+
     public CaptureStatus? ReadStatus() => entries.TryGetValue(StateTopic.StatusKey, out var value)
         ? StateRecords.Read(StateTopic.StatusKey, value, StateRecords.Default.CaptureStatus)
         : null;
+
+    /// <summary>Returns null before the first start, and for a state that predates the entry.</summary>
+    public StoredSettings? ReadSettings() => entries.TryGetValue(StateRecords.SettingsKey, out var value)
+        ? StateRecords.Read(StateRecords.SettingsKey, value, StateRecords.Default.StoredSettings)
+        : null;
+
+    public List<StoredTail> ReadTails() =>
+        [.. Select(StateRecords.TailPrefix).Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.StoredTail))];
 
     public List<StoredTable> ReadTables() =>
         [.. Select(StateRecords.TablePrefix).Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.StoredTable))];

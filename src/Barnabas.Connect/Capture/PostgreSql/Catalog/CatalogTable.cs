@@ -18,6 +18,14 @@ internal enum ReplicaIdentity
 /// <param name="IsGenerated">True for a generated column.</param>
 internal sealed record KeyColumn(string Name, string Type, string OperatorSchema, bool IsGenerated);
 
+/// <summary>A column of a table.</summary>
+/// <param name="Number">The number of the column, which a rename keeps.</param>
+/// <param name="Name">The column.</param>
+/// <param name="CanSelect">True if the capture's user may read the column.</param>
+/// <param name="IsPublished">True if the publication sends the column.</param>
+/// <param name="FiltersRows">True if the publication's row filter reads the column.</param>
+internal sealed record CatalogColumn(int Number, string Name, bool CanSelect, bool IsPublished, bool FiltersRows);
+
 /// <summary>A partition that stores rows.</summary>
 /// <param name="Name">The partition.</param>
 /// <param name="Identity">Its replica identity, which it does not inherit.</param>
@@ -45,7 +53,14 @@ internal sealed record CatalogTable(uint Oid, TableName Name, ReplicaIdentity Id
 
     public bool CanUseSchema { get; init; }
 
+    /// <summary>True if the capture's user may read the whole table.</summary>
     public bool CanSelect { get; init; }
+
+    /// <summary>The columns. They are read only if the settings exclude columns, or if <see cref="CanSelect"/> is false.</summary>
+    public IReadOnlyList<CatalogColumn> Columns { get; init; } = [];
+
+    /// <summary>The tables from which this table inherits, at any level. They are read only if the settings exclude columns.</summary>
+    public IReadOnlyList<TableName> Ancestors { get; init; } = [];
 
     /// <summary>True if row-level security applies to the capture's user.</summary>
     public bool HasRowSecurity { get; init; }
@@ -61,6 +76,14 @@ internal sealed record CatalogTable(uint Oid, TableName Name, ReplicaIdentity Id
     /// The columns of the replica identity's index, or else of the primary key. A deferrable primary key is no key, because two rows
     /// may share it during a transaction.
     /// </summary>
+    public IReadOnlyList<KeyColumn> IdentityKey { get; init; } = [];
+
+    public IReadOnlyList<KeyColumn> PrimaryKey { get; init; } = [];
+
+    /// <summary>True if the old row of a delete has every column of the primary key.</summary>
+    public bool LogsPrimaryKey => PrimaryKey.Count > 0 && PrimaryKey.All(part => IdentityKey.Any(other => other.Name == part.Name));
+
+    /// <summary>The key of the records.</summary>
     public IReadOnlyList<KeyColumn> Key { get; init; } = [];
 
     public IReadOnlyList<Partition> Partitions { get; init; } = [];

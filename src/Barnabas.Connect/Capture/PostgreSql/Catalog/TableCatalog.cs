@@ -1,8 +1,8 @@
 using System.Globalization;
-using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.PostgreSql.Values;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 
@@ -10,12 +10,19 @@ namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 /// Reads table definitions. The queries lock no table, so they do not wait for DDL, and in a snapshot they return the snapshot's
 /// definitions. Stateless.
 /// </summary>
-internal sealed class TableCatalog(QueryConnection connection, TableFilter filter, string publication)
+internal sealed class TableCatalog(QueryConnection connection, CatalogScope scope)
 {
-    private readonly string _publication = $"(SELECT oid FROM pg_publication WHERE pubname = {SqlText.Literal(publication)})";
+    private readonly string _publication = $"(SELECT oid FROM pg_publication WHERE pubname = {SqlText.Literal(scope.Publication)})";
+
+    // Column lists and row filters exist from PostgreSQL 15, and generated columns can be published from 18.
+    private string IsPublishedSql =>
+        $"coalesce(attnum = ANY ({GetMemberSql("prattrs::int2[]", "int2[]")}), attgenerated = '' OR attgenerated = 's' AND "
+        + (connection.Version.Major < 18 ? "false)"
+            : $"coalesce((SELECT pubgencols = 's' FROM pg_publication WHERE oid = {_publication}), true))");
 
     /// <summary>Returns the selected tables, in the order of their names.</summary>
-    public Task<List<CatalogTable>> ListAsync(CancellationToken cancellationToken) => ListAsync(filter.Includes, cancellationToken);
+    public Task<List<CatalogTable>> ListAsync(CancellationToken cancellationToken) =>
+        ListAsync(scope.Filter.Includes, cancellationToken);
 
     /// <summary>Returns the tables that satisfy a condition, in the order of their names.</summary>
     public async Task<List<CatalogTable>> ListAsync(Func<TableName, bool> isWanted, CancellationToken cancellationToken)
@@ -30,6 +37,31 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
         return (await ReadAsync(oids, cancellationToken)).FindAll(table => isWanted(table.Name));
     }
 
+    /// <summary>Returns every table, partition, view, sequence and foreign table.</summary>
+    public async Task<List<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken)
+    {
+        Dictionary<TableName, CatalogTable> selected = (await ListAsync(cancellationToken)).ToDictionary(table => table.Name);
+        List<string[]> rows = await connection.QueryAsync(
+            """
+            SELECT n.nspname, c.relname, c.relispartition, c.relkind IN ('r', 'p'), pn.nspname, p.relname
+            FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            LEFT JOIN pg_inherits i ON i.inhrelid = c.oid AND i.inhseqno = 1
+            LEFT JOIN pg_class p ON p.oid = CASE WHEN c.relispartition THEN pg_partition_root(c.oid) ELSE i.inhparent END
+            LEFT JOIN pg_namespace pn ON pn.oid = p.relnamespace
+            WHERE c.relkind IN ('r', 'p', 'v', 'm', 'S', 'f') AND c.relpersistence <> 't' AND c.oid >= 16384
+            """, cancellationToken);
+        return rows.ConvertAll(row =>
+        {
+            var name = new TableName(row[0], row[1]);
+            ObjectKind kind = row[3] == "t" ? ObjectKind.Table : ObjectKind.Other;
+            return new CatalogObject(name, row[2] == "t" ? ObjectKind.Partition : kind)
+            {
+                Parent = row[5] == "" ? null : new TableName(row[4], row[5]),
+                Columns = [.. selected.GetValueOrDefault(name)?.Columns.Select(column => column.Name) ?? []],
+            };
+        });
+    }
+
     /// <summary>Returns the names of a table's key columns, or null if the table has been dropped.</summary>
     public async Task<string[]?> FindKeyAsync(uint oid, CancellationToken cancellationToken) =>
         await ReadAsync([oid], cancellationToken) is [var table] ? [.. table.Key.Select(column => column.Name)] : null;
@@ -37,17 +69,10 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
     /// <summary>Returns the columns that pgoutput sends for a table.</summary>
     public async Task<TableLayout> DescribeAsync(CatalogTable table, TypeCatalog types, CancellationToken cancellationToken)
     {
-        // Column lists exist from PostgreSQL 15, and generated columns can be published from 18.
-        string list = connection.Version.Major < 15 ? "NULL::int2[]"
-            : $"(SELECT prattrs::int2[] FROM pg_publication_rel WHERE prrelid = {table.Oid} AND prpubid = {_publication})";
-        string sendsGenerated = connection.Version.Major < 18 ? "false"
-            : $"coalesce((SELECT pubgencols = 's' FROM pg_publication WHERE oid = {_publication}), true)";
         List<string[]> rows = await connection.QueryAsync(
             $"""
-            SELECT attname, atttypid, atttypmod FROM pg_attribute, (SELECT {list}) list (numbers)
-            WHERE attrelid = {table.Oid} AND attnum > 0 AND NOT attisdropped
-                AND coalesce(attnum = ANY (numbers), attgenerated = '' OR attgenerated = 's' AND {sendsGenerated})
-            ORDER BY attnum
+            SELECT attname, atttypid, atttypmod FROM pg_attribute
+            WHERE attrelid = {table.Oid} AND attnum > 0 AND NOT attisdropped AND {IsPublishedSql} ORDER BY attnum
             """, cancellationToken);
         List<(string Name, ServerType Type)> columns = [];
         foreach (string[] row in rows)
@@ -57,7 +82,20 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
         }
 
         bool hasKey = table.Key.All(part => columns.Exists(column => column.Name == part.Name));
-        return new TableLayout(table.Name, columns, hasKey ? table.Key.Select(part => part.Name) : [], filter);
+        return new TableLayout(table.Name, columns, hasKey ? table.Key.Select(part => part.Name) : [], scope.Filter);
+    }
+
+    /// <summary>Returns the published columns and the keys of the tables that satisfy a condition.</summary>
+    public async Task<List<Table>> DescribeAsync(Func<TableName, bool> isWanted, CancellationToken cancellationToken)
+    {
+        var types = new TypeCatalog(connection);
+        List<Table> tables = [];
+        foreach (CatalogTable table in await ListAsync(isWanted, cancellationToken))
+        {
+            tables.Add((await DescribeAsync(table, types, cancellationToken)).Table);
+        }
+
+        return tables;
     }
 
     /// <summary>Returns the condition by which the publication filters a table's rows, or the empty string.</summary>
@@ -88,6 +126,29 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
 
     private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 
+    /// <summary>Returns SQL for a field of the catalog row that puts the table of a column in the publication.</summary>
+    private string GetMemberSql(string field, string type) => connection.Version.Major < 15 ? $"NULL::{type}"
+        : $"(SELECT {field} FROM pg_publication_rel WHERE prrelid = attrelid AND prpubid = {_publication})::{type}";
+
+    private async Task<ILookup<string, CatalogColumn>> ReadColumnsAsync(IEnumerable<uint> oids, CancellationToken cancellationToken) =>
+        (await connection.QueryAsync(
+            $"""
+            SELECT attrelid, attnum, attname, has_column_privilege(attrelid, attnum, 'SELECT'), {IsPublishedSql},
+                strpos({GetMemberSql("prqual::text", "text")}, ':varattno ' || attnum || ' ') > 0
+            FROM pg_attribute WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
+            """, cancellationToken)).ToLookup(
+            row => row[0],
+            row => new CatalogColumn(int.Parse(row[1], provider: null), row[2], row[3] == "t", row[4] == "t", row[5] == "t"));
+
+    private async Task<ILookup<string, TableName>> ReadAncestorsAsync(IEnumerable<uint> oids, CancellationToken cancellationToken) =>
+        (await connection.QueryAsync(
+            $"""
+            WITH RECURSIVE ancestors (child, oid) AS (
+                SELECT inhrelid, inhparent FROM pg_inherits WHERE inhrelid = ANY ({SqlText.OidArray(oids)})
+                UNION SELECT child, inhparent FROM ancestors JOIN pg_inherits ON inhrelid = ancestors.oid)
+            SELECT child, n.nspname, c.relname FROM ancestors JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
+            """, cancellationToken)).ToLookup(row => row[0], row => new TableName(row[1], row[2]));
+
     private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancellationToken)
     {
         string oids = SqlText.OidArray(wanted);
@@ -103,17 +164,24 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
                     (SELECT oid FROM pg_publication_rel WHERE prrelid = c.oid AND prpubid = {_publication}))
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ({oids}) ORDER BY 2, 3
             """, cancellationToken);
-        ILookup<string, KeyColumn> keys = (await connection.QueryAsync(
+        ILookup<string, string[]> keys = (await connection.QueryAsync(
             $"""
-            SELECT c.oid, a.attname, format_type(a.atttypid, a.atttypmod), n.nspname, a.attgenerated <> ''
+            SELECT c.oid, a.attname, format_type(a.atttypid, a.atttypmod), n.nspname, a.attgenerated <> '', i.indisprimary,
+                CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END
             FROM pg_class c
-            JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
-                AND CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END
+            JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate AND (i.indisprimary OR i.indisreplident)
             CROSS JOIN generate_series(0, i.indnkeyatts - 1) part
             JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[part]
             JOIN pg_opclass o ON o.oid = i.indclass[part] JOIN pg_namespace n ON n.oid = o.opcnamespace
             WHERE c.oid = ANY ({oids}) ORDER BY part
-            """, cancellationToken)).ToLookup(row => row[0], row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"));
+            """, cancellationToken)).ToLookup(row => row[0]);
+        KeyColumn[] GetKey(string oid, int flag) =>
+            [.. keys[oid].Where(row => row[flag] == "t").Select(row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"))];
+
+        bool hasExclusions = scope.Filter.ExcludedColumns.Count > 0;
+        ILookup<string, CatalogColumn> columns = await ReadColumnsAsync(
+            tables.Where(row => hasExclusions || row[8] != "t").Select(row => ParseOid(row[0])), cancellationToken);
+        ILookup<string, TableName> ancestors = await ReadAncestorsAsync(hasExclusions ? wanted : [], cancellationToken);
 
         // ATTACH PARTITION updates the catalog row of each user column. A column that is as old as the system columns rules it out.
         ILookup<string, Partition> partitions = (await connection.QueryAsync(
@@ -133,7 +201,8 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
                 FileNode = row[6],
                 MayBeAttached = row[7] == "t",
             });
-        return tables.ConvertAll(row => new CatalogTable(ParseOid(row[0]), new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0])
+        List<CatalogTable> result = tables.ConvertAll(row => new CatalogTable(
+            ParseOid(row[0]), new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0])
         {
             IsPartitioned = row[4] == "t",
             IsLogged = row[5] == "t",
@@ -143,8 +212,14 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
             HasRowSecurity = row[9] == "t",
             HasVirtualColumn = row[10] == "t",
             Membership = row[11] == "" ? null : row[11],
-            Key = [.. keys[row[0]]],
+            PrimaryKey = GetKey(row[0], 5),
+            IdentityKey = GetKey(row[0], 6),
+            Columns = [.. columns[row[0]]],
+            Ancestors = [.. ancestors[row[0]]],
             Partitions = [.. partitions[row[0]]],
         });
+        result.ForEach(table => scope.Names?.Observe(table));
+        return result.ConvertAll(
+            table => table with { Key = scope.PrefersPrimaryKey && table.LogsPrimaryKey ? table.PrimaryKey : table.IdentityKey });
     }
 }

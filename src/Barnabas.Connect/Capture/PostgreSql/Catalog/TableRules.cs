@@ -33,7 +33,7 @@ internal static class TableRules
                 $"{alter} REPLICA IDENTITY {(table.Key.Count == 0 ? "FULL" : "DEFAULT")}");
         }
 
-        if (version.Major < 18 && table.Key.FirstOrDefault(column => column.IsGenerated) is { } generated)
+        if (version.Major < 18 && table.IdentityKey.FirstOrDefault(column => column.IsGenerated) is { } generated)
         {
             yield return new(true, $"the key of table {table.Name} contains the generated column {generated.Name}, which PostgreSQL "
                 + "publishes only from version 18; add the table to tables.exclude");
@@ -62,7 +62,7 @@ internal static class TableRules
     }
 
     /// <summary>Returns the errors that prevent a snapshot of a table.</summary>
-    public static IEnumerable<Finding> CheckAccess(CatalogTable table, CaptureSettings settings)
+    public static IEnumerable<Finding> CheckAccess(CatalogTable table, CaptureSettings settings, TableFilter filter)
     {
         string user = settings.Source.User;
         if (settings.TakesSnapshots && !table.CanUseSchema)
@@ -71,9 +71,10 @@ internal static class TableRules
                 $"GRANT USAGE ON SCHEMA {Quote(table.Name.Schema)} TO {Quote(user)}");
         }
 
-        if (settings.TakesSnapshots && !table.CanSelect)
+        if (settings.TakesSnapshots && !table.CanSelect && FindMissingGrant(table, filter) is { } privilege)
         {
-            yield return new(true, $"user {user} cannot read table {table.Name}", $"GRANT SELECT ON {Quote(table.Name)} TO {Quote(user)}");
+            yield return new(
+                true, $"user {user} cannot read table {table.Name}", $"GRANT {privilege} ON {Quote(table.Name)} TO {Quote(user)}");
         }
 
         if (settings.TakesSnapshots && table.HasRowSecurity)
@@ -91,10 +92,36 @@ internal static class TableRules
             false, $"partition {partition.Name} lacks the REPLICA IDENTITY FULL of table {table.Name}, so its old rows have only the key",
             GetIdentitySql(table, partition));
 
+    /// <summary>Returns a warning if the records of a table cannot have its primary key as their key.</summary>
+    public static IEnumerable<Finding> CheckKey(CatalogTable table)
+    {
+        if (table is { PrimaryKey.Count: > 0, IdentityKey.Count: > 0, LogsPrimaryKey: false })
+        {
+            yield return new(false, $"PostgreSQL does not log the primary key of a deleted row of table {table.Name}, so the key of its "
+                + $"records is that of the replica identity: {string.Join(", ", table.Key.Select(part => part.Name))}; another identity "
+                + "changes the key, and causes a new snapshot", $"ALTER TABLE {Quote(table.Name)} REPLICA IDENTITY FULL");
+        }
+    }
+
     /// <summary>Returns the warning about TOAST placeholders, whose SQL alters the table and its partitions.</summary>
     public static Finding DescribeToast(TableName table, IEnumerable<TableName> altered) => new(
         false, $"table {table} has large (TOAST) values, and an update that does not change them has a placeholder in their place",
         string.Join("; ", altered.Select(name => $"ALTER TABLE {Quote(name)} REPLICA IDENTITY FULL")));
+
+    /// <summary>Returns the privilege that a snapshot lacks, or null if the user may read every column that it needs.</summary>
+    private static string? FindMissingGrant(CatalogTable table, TableFilter filter)
+    {
+        List<CatalogColumn> needed = [.. table.Columns.Where(column => column.FiltersRows || (column.IsPublished
+            && (!filter.ExcludesColumn(table.Name, column.Name) || table.Key.Any(part => part.Name == column.Name))))];
+        List<string> missing = [.. needed.Where(column => !column.CanSelect).Select(column => Quote(column.Name))];
+        if (missing.Count == 0)
+        {
+            // Even a query without columns needs the privilege for one column.
+            return table.Columns.Any(column => column.CanSelect) ? null : "SELECT";
+        }
+
+        return missing.Count == table.Columns.Count ? "SELECT" : $"SELECT ({string.Join(", ", missing)})";
+    }
 
     private static string GetIdentitySql(CatalogTable table, Partition partition) =>
         $"ALTER TABLE {Quote(partition.Name)} REPLICA IDENTITY {(table.Identity == ReplicaIdentity.Full ? "FULL" : "DEFAULT")}";

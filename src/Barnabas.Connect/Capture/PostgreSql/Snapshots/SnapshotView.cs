@@ -1,5 +1,4 @@
 using System.Globalization;
-using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.PostgreSql.Values;
@@ -20,30 +19,29 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
 
     /// <summary>Opens a view, or returns null if DDL interfered.</summary>
     /// <param name="current">A connection outside any transaction.</param>
-    /// <param name="filter">The settings that exclude columns.</param>
-    /// <param name="names">The capture's objects.</param>
+    /// <param name="scope">The capture's columns and keys.</param>
     /// <param name="wanted">The tables to lock against DDL.</param>
     /// <param name="wait">How long to wait for each open write transaction.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public static async Task<SnapshotView?> OpenAsync(
-        QueryConnection current, TableFilter filter, ObjectNames names, IReadOnlyList<TableName> wanted, TimeSpan wait,
-        CancellationToken cancellationToken)
+        QueryConnection current, CatalogScope scope, IReadOnlyList<TableName> wanted, TimeSpan wait, CancellationToken cancellationToken)
     {
         QueryConnection connection = await QueryConnection.OpenAsync(current.Endpoint, Endpoint.LockTimeout, cancellationToken);
         SnapshotView? view = null;
         try
         {
             LsnPosition position = await ImportSnapshotAsync(connection, wait, cancellationToken);
-            var catalog = new TableCatalog(connection, filter, names.Publication);
+            var catalog = new TableCatalog(connection, scope);
             List<CatalogTable> tables = await catalog.ListAsync(wanted.Contains, cancellationToken);
             foreach (CatalogTable table in tables)
             {
-                await connection.QueryAsync($"LOCK TABLE {table.Sql} IN ACCESS SHARE MODE", cancellationToken);
+                // The query takes the same lock as LOCK TABLE, which would need the privilege for every column.
+                await connection.QueryAsync($"SELECT FROM {table.Sql} LIMIT 0", cancellationToken);
             }
 
             // The locks can only follow the snapshot. A table that ALTER TABLE rewrote in between would appear empty.
             if (await catalog.GetFingerprintAsync(tables, cancellationToken)
-                == await new TableCatalog(current, filter, names.Publication).GetFingerprintAsync(tables, cancellationToken))
+                == await new TableCatalog(current, scope).GetFingerprintAsync(tables, cancellationToken))
             {
                 view = new SnapshotView(connection, catalog, tables, position);
             }

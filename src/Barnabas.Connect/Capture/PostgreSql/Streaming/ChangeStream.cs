@@ -7,8 +7,8 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
 /// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the stream.</summary>
 internal sealed class ChangeStream(
-    WalConnection wal, RelationCache relations, KnownTables known, KnownPartitions partitions, IChangeSink sink, WarningLog warnings,
-    LsnPosition start)
+    WalConnection wal, RelationCache relations, KnownTables known, KnownPartitions partitions, KnownNames names, IChangeSink sink,
+    WarningLog warnings, LsnPosition start)
 {
     private const long MicrosecondsFrom1970To2000 = 946_684_800_000_000;
 
@@ -19,6 +19,7 @@ internal sealed class ChangeStream(
     private readonly Row _before = new();
     private readonly Row _after = new();
     private LsnPosition _position = start;
+    private LastCommit _commit = start.Last!;
     private bool _isInTransaction;
 
     /// <summary>Delivers transactions until a failure or a cancellation.</summary>
@@ -62,7 +63,8 @@ internal sealed class ChangeStream(
         {
             case 'B' when !_isInTransaction:
                 ulong commitLsn = reader.ReadUInt64();
-                _change.TimestampUs = (long)reader.ReadUInt64() + MicrosecondsFrom1970To2000;
+                _commit = _commit with { Lsn = commitLsn, Timestamp = reader.ReadUInt64() };
+                _change.TimestampUs = (long)_commit.Timestamp + MicrosecondsFrom1970To2000;
                 _change.TransactionId = reader.ReadUInt32();
                 return BeginAsync(commitLsn);
             case 'I' or 'U' or 'D' when _isInTransaction:
@@ -72,9 +74,10 @@ internal sealed class ChangeStream(
             case 'C' when _isInTransaction:
                 // The flags and the start of the commit record precede its end.
                 reader.ReadBytes(9);
-                _position = new LsnPosition(reader.ReadUInt64());
+                _position = new LsnPosition(reader.ReadUInt64(), _commit);
                 _change.LastCommitLsn = _position.Value;
                 _isInTransaction = false;
+                names.Store(sink);
                 return sink.CommitAsync(_position);
             case 'R':
                 return DescribeAsync(relations.ReadRelationAsync(reader, cancellationToken));
@@ -94,7 +97,8 @@ internal sealed class ChangeStream(
     {
         known.Reconcile(sink);
         partitions.Apply(sink);
-        _position = lsn > _position.Value ? new LsnPosition(lsn) : _position;
+        names.Store(sink);
+        _position = lsn > _position.Value ? new LsnPosition(lsn, _position.Last) : _position;
         return sink.HeartbeatAsync(_position);
     }
 

@@ -9,12 +9,19 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 /// Stores with the position which table each name referred to, and its key. The stream has no DDL, so this is how the capture notices a
 /// table that was replaced or was temporarily unpublished. Owned by the stream; any thread may call <see cref="Report"/>.
 /// </summary>
-/// <remarks>An entry consists of the table's OID, its membership in the publication and its key columns, separated by NUL.</remarks>
+/// <remarks>
+/// An entry consists of the table's OID, its membership in the publication and its key columns, separated by NUL. A listing is ahead of the
+/// stream, so a second entry keeps the table's former keys, with an empty field after each.
+/// </remarks>
 internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, bool takesSnapshots)
 {
     private const string Prefix = "table/";
+    private const string FormerPrefix = "former-keys/";
+    private const int MaxFormerKeys = 8;
 
-    private readonly Dictionary<string, string[]> _entries = state.Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal))
+    private readonly Dictionary<string, string[]> _entries = state
+        .Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal)
+            || entry.Key.StartsWith(FormerPrefix, StringComparison.Ordinal))
         .ToDictionary(entry => entry.Key, entry => Encoding.UTF8.GetString(entry.Value).Split('\0'));
 
     private List<CatalogTable>? _reported;
@@ -43,6 +50,12 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
                 sink.RequestSnapshot(table.Name);
             }
 
+            if (stored is { Length: > 2 } && !stored.AsSpan(2).SequenceEqual(fields.AsSpan(2)))
+            {
+                IEnumerable<string[]> former = GetKeys(table.Name).Take(MaxFormerKeys);
+                Store(FormerPrefix + SqlText.Quote(table.Name), [.. former.SelectMany(key => key.Append(""))], sink);
+            }
+
             if (stored is null || !stored.SequenceEqual(fields))
             {
                 Store(GetKey(table.Name), fields, sink);
@@ -54,14 +67,18 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
     public void MarkIncomplete(uint oid, IChangeSink sink)
     {
         string text = $"{oid}";
-        foreach ((string key, string[] fields) in _entries.Where(entry => entry.Value[0] == text && entry.Value[1] != "").ToList())
+        foreach ((string key, string[] fields) in _entries.Where(
+            entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal) && entry.Value[0] == text && entry.Value[1] != "").ToList())
         {
             Store(key, [text, "", .. fields[2..]], sink);
         }
     }
 
-    /// <summary>Returns the last known key columns of a table.</summary>
-    public string[] GetKeyColumns(TableName table) => _entries.GetValueOrDefault(GetKey(table))?[2..] ?? [];
+    /// <summary>Returns the columns of each known key of a table, starting with the latest.</summary>
+    public IEnumerable<string[]> GetKeys(TableName table) =>
+        string.Join('\0', _entries.GetValueOrDefault(FormerPrefix + SqlText.Quote(table)) ?? []).Split("\0\0")
+            .Select(key => key.Split('\0', StringSplitOptions.RemoveEmptyEntries))
+            .Prepend(_entries.GetValueOrDefault(GetKey(table))?[2..] ?? []).Where(key => key.Length > 0);
 
     private static string GetKey(TableName table) => Prefix + SqlText.Quote(table);
 

@@ -1,4 +1,3 @@
-using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Catalog;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.PostgreSql.Values;
@@ -10,9 +9,9 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 /// The tables of the stream. A Relation message precedes a table's first change and follows each schema change, and describes the table
 /// as it was at that change. Owned by the stream.
 /// </summary>
-internal sealed class RelationCache(QueryConnection connection, TableFilter filter, string publication, KnownTables known)
+internal sealed class RelationCache(QueryConnection connection, CatalogScope scope, KnownTables known)
 {
-    private readonly TableCatalog _catalog = new(connection, filter, publication);
+    private readonly TableCatalog _catalog = new(connection, scope);
     private readonly TypeCatalog _types = new(connection);
     private readonly Dictionary<uint, Relation?> _relations = [];
     private readonly Dictionary<uint, string> _baseTypes = [];
@@ -49,7 +48,7 @@ internal sealed class RelationCache(QueryConnection connection, TableFilter filt
     private async Task<uint> AddAsync(
         uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancellationToken)
     {
-        _relations[oid] = filter.Includes(name) ? await CreateAsync(oid, name, identity, fields, cancellationToken) : null;
+        _relations[oid] = scope.Filter.Includes(name) ? await CreateAsync(oid, name, identity, fields, cancellationToken) : null;
         _baseTypes.Clear();
         return oid;
     }
@@ -64,16 +63,21 @@ internal sealed class RelationCache(QueryConnection connection, TableFilter filt
             columns.Add((field.Name, await _types.ResolveAsync(field.Type, field.Modifier, baseName, cancellationToken)));
         }
 
-        // The message lacks the order of the key's columns, and under FULL it marks every column. The catalog has the key, but may be
-        // ahead of the stream, so a key is accepted only if it agrees with the message.
+        // Reading the catalog also reveals renames, which matter only if columns are excluded.
         string[] marked = [.. fields.Where(field => field.IsIdentity).Select(field => field.Name)];
         bool isFull = identity == ReplicaIdentity.Full;
-        bool Agrees(string[] key) => key.All(marked.Contains) && (isFull || key.Length == marked.Length);
-        string[] key = !isFull && marked.Length <= 1 ? marked
-            : await _catalog.FindKeyAsync(oid, cancellationToken) is { } current && Agrees(current) ? current
-            : known.GetKeyColumns(name) is var stored && Agrees(stored) ? stored
-            : isFull ? [] : marked;
-        return new Relation(new TableLayout(name, columns, key, filter), [.. fields.Select(field => field.IsIdentity)]);
+        string[]? current = isFull || marked.Length > 1 || scope.Filter.ExcludedColumns.Count > 0
+            ? await _catalog.FindKeyAsync(oid, cancellationToken)
+            : null;
+        scope.Names?.Observe(oid, name, [.. fields.Select(field => field.Name)]);
+
+        // The message lacks the order of the key's columns, and may mark further columns. The catalog has the key, but may be ahead of the
+        // stream, so a key is accepted only if it agrees with the message.
+        bool marksMore = isFull || (identity == ReplicaIdentity.Index && scope.PrefersPrimaryKey);
+        bool Agrees(string[]? key) => key is { Length: > 0 } && key.All(marked.Contains) && (marksMore || key.Length == marked.Length);
+        string[]? agreed = isFull && current is [] ? current : known.GetKeys(name).Prepend(current).FirstOrDefault(Agrees);
+        string[] key = agreed ?? (isFull ? [] : marked);
+        return new Relation(new TableLayout(name, columns, key, scope.Filter), [.. fields.Select(field => field.IsIdentity)]);
     }
 
     private readonly record struct Field(bool IsIdentity, string Name, uint Type, int Modifier);

@@ -1,6 +1,4 @@
-using Barnabas.Connect.Capture.Sources;
-
-namespace Barnabas.Connect.Capture.PostgreSql;
+namespace Barnabas.Connect.Capture.Sources;
 
 /// <summary>Reports each warning of a session once, including those that precede the start of the stream. Thread-safe.</summary>
 internal sealed class WarningLog

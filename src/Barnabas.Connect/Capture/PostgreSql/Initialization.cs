@@ -1,0 +1,111 @@
+using System.Text;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.PostgreSql.Streaming;
+using Barnabas.Connect.Capture.Sources;
+using Npgsql.Replication;
+
+namespace Barnabas.Connect.Capture.PostgreSql;
+
+/// <summary>
+/// Prepares the publication and the slot for a first start or a reset. It drops only a slot that the capture created. Immutable.
+/// </summary>
+/// <param name="connection">A connection to the primary.</param>
+/// <param name="settings">The settings.</param>
+/// <param name="names">The capture's objects.</param>
+/// <param name="state">The stored state, or null before the first start.</param>
+internal sealed class Initialization(
+    QueryConnection connection, CaptureSettings settings, ObjectNames names, IReadOnlyDictionary<string, byte[]>? state)
+{
+    /// <summary>The entry of the state with the name of the slot that the capture created. Otherwise it has a dash.</summary>
+    private const string SlotKey = "slot";
+
+    private static readonly TimeSpan SlotCreationTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly ReplicationSlot _slot = new(connection, names);
+    private readonly CatalogScope _scope = CatalogScope.Create(settings, names, state);
+
+    /// <summary>True if the capture created the slot. A release without the entry always created its slot.</summary>
+    public bool OwnsSlot => names.IsSlotDerived
+        || (state is not null && (!state.TryGetValue(SlotKey, out byte[]? created) || Ascii.Equals(created, names.Slot)));
+
+    /// <summary>Returns the checkpoint of a first start, which continues from an existing slot.</summary>
+    public Task<SourceCheckpoint> StartAsync(CancellationToken cancellationToken) => RunAsync(null, keepsPending: true, cancellationToken);
+
+    /// <summary>Returns the checkpoint for a position, or for the end of the WAL.</summary>
+    public Task<SourceCheckpoint> ResetAsync(LsnPosition? position, CancellationToken cancellationToken) =>
+        RunAsync(position, keepsPending: false, cancellationToken);
+
+    private async Task<SourceCheckpoint> RunAsync(LsnPosition? position, bool keepsPending, CancellationToken cancellationToken)
+    {
+        if (await _slot.ReadAsync(cancellationToken) is { IsCompatible: false })
+        {
+            throw new ConnectException($"Cannot start, because {_slot.DescribeForeign()}.");
+        }
+
+        ReplicationSystemIdentification server;
+        await using (WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancellationToken))
+        {
+            server = await wal.IdentifyAsync(cancellationToken);
+        }
+
+        // This comes first because it fails if another capture reads the slot, whose publication must then stay as it is.
+        var publication = new Publication(connection, settings, _scope);
+        if (position is null)
+        {
+            position = await ReuseOrDropSlotAsync(publication, server, keepsPending, cancellationToken);
+        }
+        else
+        {
+            ServerHistory.VerifyEnd(server, position, connection.Endpoint);
+            await _slot.VerifyAsync(position, cancellationToken);
+        }
+
+        // The session repeats the update, and reports its warnings.
+        await publication.CreateAsync(cancellationToken);
+        List<CatalogTable> tables = await publication.UpdateAsync(_ => { }, cancellationToken);
+        bool ownsSlot = position is null || OwnsSlot;
+        if (position is null)
+        {
+            await using QueryConnection patient =
+                await QueryConnection.OpenAsync(connection.Endpoint, SlotCreationTimeout, cancellationToken);
+            position = await new ReplicationSlot(patient, names).CreateAsync(cancellationToken);
+        }
+
+        Dictionary<string, byte[]> entries = new(
+            tables.Select(KnownTables.CreateEntry).Concat(KnownPartitions.CreateEntries(tables)).Concat(_scope.CreateEntries())
+                .Concat(state?.Where(entry => KnownNames.IsEntry(entry.Key)) ?? []))
+        {
+            [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
+            [SlotKey] = Encoding.ASCII.GetBytes(ownsSlot ? names.Slot : "-"),
+        };
+        return new SourceCheckpoint(ServerHistory.GetIdentity(server), position, entries);
+    }
+
+    /// <summary>Returns the position from which the existing slot continues, or null if a new slot is needed.</summary>
+    private async Task<LsnPosition?> ReuseOrDropSlotAsync(
+        Publication publication, ReplicationSystemIdentification server, bool keepsPending, CancellationToken cancellationToken)
+    {
+        await _slot.WaitForReleaseAsync(cancellationToken);
+        if (await _slot.ReadAsync(cancellationToken) is not { } slot)
+        {
+            return null;
+        }
+
+        if (keepsPending && !slot.IsInvalidated && await publication.ExistsAsync(cancellationToken))
+        {
+            return slot.Confirmed;
+        }
+
+        if (OwnsSlot)
+        {
+            await _slot.DropAsync(execute: true, cancellationToken);
+            return null;
+        }
+
+        return keepsPending || slot.IsInvalidated
+            ? throw new ConnectException($"Cannot start, because {_slot.DescribeUnusable(slot)}")
+            : new LsnPosition((ulong)server.XLogPos);
+    }
+}

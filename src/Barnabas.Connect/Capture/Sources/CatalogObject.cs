@@ -1,0 +1,25 @@
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.Sources;
+
+/// <summary>The kinds of objects that share the names of tables.</summary>
+internal enum ObjectKind
+{
+    Table,
+
+    /// <summary>A partition of PostgreSQL, whose rows are published as those of its parent.</summary>
+    Partition,
+
+    /// <summary>A view, a sequence or a foreign table.</summary>
+    Other,
+}
+
+/// <summary>An object that a pattern of the settings can name. Immutable.</summary>
+internal sealed record CatalogObject(TableName Name, ObjectKind Kind)
+{
+    /// <summary>The partitioned table of a partition, or the table from which a table inherits.</summary>
+    public TableName? Parent { get; init; }
+
+    /// <summary>The names of the columns. A source may omit them unless the table is selected and columns are excluded.</summary>
+    public IReadOnlyList<string> Columns { get; init; } = [];
+}

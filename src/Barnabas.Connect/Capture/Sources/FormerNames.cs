@@ -1,0 +1,136 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.Sources;
+
+/// <summary>
+/// The names that tables and columns had before a schema change, which <c>columns.exclude</c> still matches. It stores names rather than
+/// exclusions, so an exclusion ends when its entry leaves the settings. Thread-safe.
+/// </summary>
+internal sealed class FormerNames
+{
+    /// <summary>The prefix of the entries in the source's state.</summary>
+    public const string KeyPrefix = "former-names/";
+
+    // Tables that are each created like the previous one form an endless chain.
+    private const int MaxTables = 64;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, Entry> _entries;
+    private readonly HashSet<string> _changed = [];
+    private readonly WarningLog _warnings;
+
+    public FormerNames(IReadOnlyDictionary<string, byte[]> state, WarningLog warnings)
+    {
+        _warnings = warnings;
+        _entries = state.Where(entry => entry.Key.StartsWith(KeyPrefix, StringComparison.Ordinal))
+            .ToDictionary(entry => entry.Key, entry => Parse(entry.Value));
+    }
+
+    /// <summary>Returns true, and warns, if a former name of a column is excluded.</summary>
+    public bool Excludes(TableName table, string column, Func<string, bool> isExcluded)
+    {
+        string? former;
+        lock (_lock)
+        {
+            former = _entries.TryGetValue(GetKey(table), out var entry)
+                ? entry.Tables.Prepend(table)
+                    .SelectMany(name => GetColumnNames(entry, column).Select(other => $"{name}.{other}")).FirstOrDefault(isExcluded)
+                : null;
+        }
+
+        if (former is not null)
+        {
+            _warnings.Warn(
+                $"The column {table}.{column} remains excluded, because it derives from {former}. Add its name to columns.exclude.");
+        }
+
+        return former is not null;
+    }
+
+    /// <summary>Notes that a table has received the rows or the definition of another table.</summary>
+    public void Inherit(TableName table, TableName origin)
+    {
+        lock (_lock)
+        {
+            var inherited = _entries.GetValueOrDefault(GetKey(origin)) ?? Entry.Empty;
+            var own = _entries.GetValueOrDefault(GetKey(table)) ?? Entry.Empty;
+
+            // A pattern for the working tables of a migration tool is not meant for the table that the tool delivers.
+            List<TableName> tables =
+                [.. own.Tables.Union(inherited.Tables.Append(origin)).Where(name => name != table && !WorkingTables.Contains(name))];
+            if (tables.Count > MaxTables)
+            {
+                tables.RemoveRange(MaxTables / 2, tables.Count - MaxTables);
+            }
+
+            Set(table, new Entry([.. tables], [.. own.Columns.Union(inherited.Columns)]));
+        }
+    }
+
+    /// <summary>Notes that a column has a new name.</summary>
+    public void RenameColumn(TableName table, string from, string to)
+    {
+        lock (_lock)
+        {
+            var entry = _entries.GetValueOrDefault(GetKey(table)) ?? Entry.Empty;
+            var added = GetColumnNames(entry, from).Where(former => former != to).Select(former => (to, former));
+            Set(table, entry with { Columns = [.. entry.Columns.Union(added)] });
+        }
+    }
+
+    /// <summary>Discards the former names of a table.</summary>
+    public void Forget(TableName table)
+    {
+        lock (_lock)
+        {
+            if (_entries.Remove(GetKey(table)))
+            {
+                _changed.Add(GetKey(table));
+            }
+        }
+    }
+
+    /// <summary>Passes the changed entries to the sink. Only the stream may call it.</summary>
+    public void Store(IChangeSink sink)
+    {
+        lock (_lock)
+        {
+            foreach (var key in _changed)
+            {
+                sink.SetState(key, _entries.TryGetValue(key, out var entry) ? Serialize(entry) : null);
+            }
+
+            _changed.Clear();
+        }
+    }
+
+    private static string GetKey(TableName table) => $"{KeyPrefix}{Uri.EscapeDataString(table.Schema)}/{Uri.EscapeDataString(table.Name)}";
+
+    private static IEnumerable<string> GetColumnNames(Entry entry, string column) => entry.Columns
+        .Where(pair => pair.Name.Equals(column, StringComparison.OrdinalIgnoreCase)).Select(pair => pair.Former).Prepend(column);
+
+    private static byte[] Serialize(Entry entry) => NamePairs.Serialize(entry.Tables, entry.Columns);
+
+    private static Entry Parse(byte[] bytes)
+    {
+        var (tables, columns) = NamePairs.Parse(bytes);
+        return new Entry(tables, columns);
+    }
+
+    private void Set(TableName table, Entry entry)
+    {
+        var key = GetKey(table);
+        var previous = _entries.GetValueOrDefault(key) ?? Entry.Empty;
+        if (!entry.Tables.SequenceEqual(previous.Tables) || !entry.Columns.SequenceEqual(previous.Columns))
+        {
+            _entries[key] = entry;
+            _changed.Add(key);
+        }
+    }
+
+    private sealed record Entry(TableName[] Tables, (string Name, string Former)[] Columns)
+    {
+        public static Entry Empty { get; } = new([], []);
+    }
+}

@@ -1,0 +1,195 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Tests.MySql.Wire;
+using Barnabas.Shared;
+
+namespace Barnabas.Connect.Tests.Databases;
+
+/// <summary>Checks what DDL publishes, and that it does not stop a capture.</summary>
+[Trait("Category", "Slow")]
+[Collection(PostgreSql.TestDatabase.Collection)]
+public sealed class SchemaChangeTests
+{
+    private const string Orders = "CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1), (2);";
+    private const string Partitioned = """
+        CREATE TABLE orders (id int PRIMARY KEY) PARTITION BY LIST (id) (PARTITION old VALUES IN (1, 2), PARTITION new VALUES IN (3, 4, 5));
+        INSERT INTO orders VALUES (1), (2), (3), (4), (5);
+        """;
+
+    private const string PartitionedInPostgreSql = """
+        CREATE TABLE orders (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE old PARTITION OF orders FOR VALUES IN (1, 2);
+        CREATE TABLE new PARTITION OF orders DEFAULT; INSERT INTO orders VALUES (1), (2), (3), (4), (5);
+        """;
+
+    [Theory]
+    [InlineData(Engine.MariaDb, @".*\..*:$pk$", 0)]
+    [InlineData(Engine.PostgreSql, @".*\..*:$pk$", 0)]
+    [InlineData(Engine.MySql, @".*\..*", 1)]
+    public async Task Snapshot_in_the_Canal_format_truncates_only_in_the_single_partition_of_a_table(Engine engine, string hash, int count)
+    {
+        await using var capture = await CreatePartitionedAsync(engine);
+        UseCanal(capture, new CanalRouting { Topic = "rows", PartitionsNum = 6, PartitionHash = hash });
+        await capture.StartAsync();
+        DropOldPartition(capture, engine);
+        await capture.UntilAsync(messages => Find(messages, "INSERT", "orders").Count == 8);
+
+        var messages = await capture.ReadAsync();
+        var truncations = Find(messages, "TRUNCATE", "orders");
+        Assert.Equal(count, truncations.Count);
+        var partitions = Find(messages, "INSERT", "orders").Select(row => row.Partition).Distinct().ToList();
+        Assert.All(truncations, message => Assert.Equal([message.Partition], partitions));
+        Assert.Equal(count == 0, capture.Warnings.Contains("writes no TRUNCATE"));
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.Engines), MemberType = typeof(LiveCapture))]
+    public async Task Snapshot_once_warns_in_place_of_a_later_snapshot(Engine engine)
+    {
+        await using var capture = await CreatePartitionedAsync(engine);
+        capture.Settings = capture.Settings with { Snapshot = SnapshotMode.Once };
+        await capture.StartAsync();
+        DropOldPartition(capture, engine);
+        await capture.UntilWarnedAsync($"snapshot is once. To read the table, run: barnabas capture snapshot {capture.Settings.Name}");
+        await capture.SyncAsync();
+
+        Assert.Equal("r r r r r", await capture.ReadOperationsAsync("orders"));
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.BinlogEngines), MemberType = typeof(LiveCapture))]
+    public async Task Consumers_of_the_Canal_format_receive_each_row_and_each_statement_once(Engine engine)
+    {
+        await using var capture = await LiveCapture.CreateAsync(engine, Orders);
+        UseCanal(capture, new CanalRouting { Topic = "rows" });
+        await capture.StartAsync();
+        await capture.SyncAsync("CREATE TABLE IF NOT EXISTS a (id int PRIMARY KEY); INSERT INTO a VALUES (1), (2), (3)");
+        await capture.StopAsync();
+        capture.Query("CREATE TABLE IF NOT EXISTS b (id int PRIMARY KEY); INSERT INTO b VALUES (1), (2), (3)");
+        await capture.StartAsync();
+        await capture.Instance.Until(status => status.Snapshot is { TablesDone: 4, TablesPending: 0 });
+        var messages = await capture.ReadAsync();
+        Assert.Equal((3, 3), (Find(messages, "INSERT", "a").Count, Find(messages, "INSERT", "b").Count));
+
+        await capture.SyncAsync("RENAME TABLE a TO a_old, b TO a; DROP TABLE a, a_old");
+        messages = await capture.ReadAsync();
+        Assert.Equal(
+            ["CREATE", "CREATE", "RENAME", "ERASE"],
+            messages.Select(message => $"{message.Value!["type"]}").Where(type => type is not ("INSERT" or "TRUNCATE")));
+    }
+
+    [Fact]
+    public async Task Existing_table_is_read_although_the_stream_shows_a_conditional_creation()
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.MySql, Orders);
+        capture.Select("@.marker");
+        await capture.StartAsync();
+        await capture.StopAsync();
+        capture.Query("CREATE TABLE IF NOT EXISTS orders (id int PRIMARY KEY)");
+        capture.Select();
+        await capture.StartAsync();
+
+        await capture.AssertReplayAsync("orders", "id");
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.BinlogEngines), MemberType = typeof(LiveCapture))]
+    public async Task Cascade_and_reorganization_that_change_rows_without_events_are_detected(Engine engine)
+    {
+        await using var capture = await LiveCapture.CreateAsync(engine, Partitioned + """
+            CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY)
+            """);
+        await capture.StartAsync();
+        await capture.SyncAsync("""
+            ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE;
+            ALTER TABLE orders REORGANIZE PARTITION new INTO (PARTITION new VALUES IN (3, 4))
+            """);
+
+        await capture.AssertReplayAsync("orders", "id");
+        await capture.UntilWarnedAsync("child has a foreign key with ON DELETE CASCADE");
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.BinlogEngines), MemberType = typeof(LiveCapture))]
+    public async Task Statements_about_views_and_sequences_publish_nothing(Engine engine)
+    {
+        await using var capture = await LiveCapture.CreateAsync(engine, "CREATE VIEW report AS SELECT 1; CREATE VIEW early AS SELECT 2");
+        await capture.StartAsync();
+        await capture.SyncAsync("""
+            CREATE VIEW view_tmp AS SELECT 3; RENAME TABLE report TO report_old, view_tmp TO report; DROP VIEW report_old;
+            """ + (engine == Engine.MariaDb ? "CREATE SEQUENCE s; RENAME TABLE s TO s2; DROP TABLE s2; CREATE SEQUENCE s" : ""));
+        await capture.StopAsync();
+        capture.Query("RENAME TABLE report TO report_old, early TO report; DROP VIEW report_old");
+        await capture.StartAsync();
+        Assert.All(await capture.ReadAsync(), message => Assert.Equal(capture.GetTopic("marker"), message.Topic));
+
+        // The stream cannot recognize this view, but the snapshot does.
+        await capture.SyncAsync("SET sql_log_bin=0; CREATE VIEW unseen AS SELECT 4; SET sql_log_bin=1; RENAME TABLE unseen TO latest");
+        Assert.Empty(await capture.ReadAsync("latest"));
+    }
+
+    [Fact]
+    public async Task Statements_about_a_temporary_table_do_not_affect_the_table_that_it_hides()
+    {
+        using var server = new MySqlServer(MySqlFlavor.MariaDb);
+        await using var capture = await LiveCapture.CreateAsync(server, Orders);
+        await capture.StartAsync();
+        using var session = server.OpenSession();
+        void Run(string sql) => Array.ForEach(sql.Split(';'), session.Execute);
+        Run($"USE {capture.Schema}; SET binlog_format=MIXED; CREATE TEMPORARY TABLE orders (id int)");
+        await capture.SyncAsync();
+        await capture.StopAsync();
+        Run("INSERT INTO orders VALUES (9); TRUNCATE orders; ALTER TABLE orders ADD v int; RENAME TABLE orders TO work");
+        await capture.StartAsync();
+        Assert.Equal("r r", await capture.ReadOperationsAsync("orders"));
+
+        Run("TRUNCATE orders");
+        await capture.SyncAsync();
+        Assert.Equal("r r t", await capture.ReadOperationsAsync("orders"));
+    }
+
+    [Theory]
+    [InlineData(Engine.PostgreSql, "CREATE TABLE stray AS SELECT * FROM orders", "has no replica identity")]
+    [InlineData(Engine.MariaDb, "CREATE TABLE stray (id int PRIMARY KEY) WITH SYSTEM VERSIONING", "is system-versioned")]
+    public async Task Resumed_capture_tolerates_a_table_that_a_running_one_tolerates(Engine engine, string sql, string problem)
+    {
+        await using var capture = await LiveCapture.CreateAsync(engine, Orders);
+        await capture.StartAsync();
+        await capture.SyncAsync(sql);
+        await capture.StopAsync();
+        await capture.StartAsync();
+        Assert.Contains(problem, capture.Warnings);
+        await capture.StopAsync();
+
+        await capture.ControlAsync(control => control.DeleteAsync(capture.Source, execute: true, default));
+        Assert.Contains(problem, await capture.FailAsync());
+    }
+
+    [Fact]
+    public async Task File_of_Canal_needs_a_format_unless_the_capture_already_writes_envelopes()
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.MariaDb, Orders);
+        capture.Settings = capture.Settings with { IsFormatAmbiguous = true };
+        await capture.ResetAsync("snapshot");
+        Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains("add format=canal"));
+        Assert.Contains("add format=canal", await capture.FailAsync());
+
+        await capture.DowngradeStateAsync();
+        Assert.DoesNotContain(await capture.CheckAsync(), finding => finding.IsError);
+        await capture.StartAsync();
+        await capture.StopAsync();
+        await capture.StartAsync();
+        Assert.Contains("add format=debezium", capture.Warnings);
+        Assert.Equal("r r", await capture.ReadOperationsAsync("orders"));
+    }
+
+    private static Task<LiveCapture> CreatePartitionedAsync(Engine engine) =>
+        LiveCapture.CreateAsync(engine, engine == Engine.PostgreSql ? PartitionedInPostgreSql : Partitioned);
+
+    private static void DropOldPartition(LiveCapture capture, Engine engine) =>
+        capture.Query(engine == Engine.PostgreSql ? "DROP TABLE old" : "ALTER TABLE orders DROP PARTITION old");
+
+    private static void UseCanal(LiveCapture capture, CanalRouting routing) =>
+        capture.Settings = capture.Settings with { Format = CaptureFormat.Canal, Canal = routing };
+
+    private static List<Message> Find(List<Message> messages, string type, string table) =>
+        messages.FindAll(message => (string?)message.Value!["type"] == type && (string?)message.Value["table"] == table);
+}
