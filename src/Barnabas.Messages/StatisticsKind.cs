@@ -17,6 +17,9 @@ public enum StatisticsKind : sbyte
 
     /// <summary>The failures that the broker has confined to a request or a partition.</summary>
     Failures,
+
+    /// <summary>The released records that a promoted partition has mirrored from its source. Only brokers send this request.</summary>
+    MirroredReleases,
 }
 
 /// <summary>The series of a node's history, in their order in the response. Rates are per second.</summary>

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
@@ -96,10 +97,11 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             }
         }
 
+        // With one task per turn, these loops do not keep the background threads from other work.
+        var replays = new Loop("schedule-replays", _broker.Threads.Background, _broker.Clock, maxTasksPerTurn: 1);
         return new SchedulerDependencies
         {
-            // With one task per turn, these loops do not keep the background threads from other work.
-            Replays = new Loop("schedule-replays", _broker.Threads.Background, _broker.Clock, maxTasksPerTurn: 1),
+            Replays = replays,
             Reads = new Loop("schedule-reads", _broker.Threads.Background, _broker.Clock, maxTasksPerTurn: 1),
             Memory = new ScheduleMemory(() => Volatile.Read(ref _memoryBytes)),
             GetTrustedMs = GetTrustedMs,
@@ -107,6 +109,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             TrimIntervalMs = Math.Min(MaxTrimIntervalMs, _broker.Config.Logs.RetentionCheckIntervalMs),
             FindDestination = new DestinationCache(_broker.Quorum.Publisher, _broker.Live).Find,
             Send = new ReleaseWriter(_broker.Config.NodeId, _broker.Logs.Replicas.Table, _connections, _broker.Traffic).Write,
+            FindMirroredReleases = new MirroredReleases(_broker.Config.NodeId, _broker.Logs.Replicas.Table, _connections, replays).Find,
             AllocateProducerId = _producerIds.Allocate,
             Report = message => _broker.Log.Warn("schedules", message),
         };

@@ -16,6 +16,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     private const long MinBackoffMs = 10, MaxBackoffMs = 1_000, CheckTimeoutMs = 2_500;
     private const int ReportAfterFailures = 12;
 
+    private readonly SourceReleases _source = new(leader);
     private long _releaseOffset = -1, _retryAtUs, _timeoutUs;
     private int _failures;
     private ErrorCode _error;
@@ -82,7 +83,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         {
             OnFailed(release, outage);
         }
-        else if (IsSequenceLost || IsFromSource(release))
+        else if (IsSequenceLost || _source.HasOpened(release))
         {
             opener.Reopen(release, destination!);
         }
@@ -94,14 +95,22 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
 
     private ReleaseOpener GetOpener(ScheduleRelease release) => release.Identity.IsCheck ? checks : releases;
 
-    // The producer ID of a mirrored release belongs to another cluster, so a local producer may have the same ID.
-    private bool IsFromSource(ScheduleRelease release) =>
-        release.Offset < leader.Replica.State.Config.Mirror?.GetPromotedEnd(leader.Replica.Partition.Partition);
-
     private void Send(ScheduleRelease release, ScheduleDestination destination)
     {
         _sending = release;
         _timeoutUs = leader.Loop.DueIn(CheckTimeoutMs);
+        if (_source.FindOmitted(release, destination) is not { } omitted)
+        {
+            _source.Search(release, destination, isFound =>
+            {
+                _sending = null;
+                if (!isFound)
+                {
+                    BackOff($"the mirrored records of {destination.Topic.Name}-{release.Identity.Partition} cannot be read");
+                }
+            });
+            return;
+        }
 
         // The destination's retention starts at this time, so it must not be stale. A destination that rejects it disproves the jump.
         var nowMs = _error == ErrorCode.InvalidTimestamp ? leader.Clock.NowMs : leader.Loop.NowWallMs;
@@ -111,7 +120,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
             reader =>
             {
                 using var bytes = new ByteWriter();
-                count = BuildBatch(reader, release, destination, nowMs, bytes);
+                count = BuildBatch(reader, release, omitted, destination, nowMs, bytes);
                 if (count > 0 && !leader.IsStopped)
                 {
                     leader.Dependencies.Send(
@@ -132,9 +141,10 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
             });
     }
 
-    /// <summary>Builds the batch in the background, without any records that DeleteRecords has removed, and returns their number.</summary>
+    /// <summary>Builds the batch in the background, without the omitted and the deleted records, and returns its record count.</summary>
     private int BuildBatch(
-        ScheduledRecordReader reader, ScheduleRelease release, ScheduleDestination destination, long nowMs, ByteWriter bytes)
+        ScheduledRecordReader reader, ScheduleRelease release, IReadOnlySet<ScheduleKey> omitted, ScheduleDestination destination,
+        long nowMs, ByteWriter bytes)
     {
         using var batch = new RecordBatchBuilder(bytes);
         using var writer = new ScheduledRecordWriter(batch, leader.Replica.Partition.Topic, leader.Replica.Partition.Partition, nowMs);
@@ -148,7 +158,8 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         });
         foreach (var entry in release)
         {
-            if (reader.Read(entry.Location) is { IsEmpty: false } record)
+            if (!omitted.Contains(new ScheduleKey(entry.DueMs, entry.OriginalOffset))
+                && reader.Read(entry.Location) is { IsEmpty: false } record)
             {
                 writer.AppendReleased(ScheduledRecordReader.Parse(record), entry, release.Identity.IsCheck);
             }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules;
 
@@ -33,6 +34,12 @@ public sealed record SchedulerDependencies
     /// Copies a batch and appends it to a partition of a destination with acks=all. The callback receives the result on any thread.
     /// </summary>
     public required Action<ScheduleDestination, int, ReadOnlyMemory<byte>, Action<ErrorCode>> Send { get; init; }
+
+    /// <summary>
+    /// Finds the records that the source of a promoted target has released to a partition since a time. The callback receives their keys on
+    /// any thread, or null if the partition's leader is unavailable.
+    /// </summary>
+    public required Action<ScheduleDestination, int, long, Action<IReadOnlySet<ScheduleKey>?>> FindMirroredReleases { get; init; }
 
     /// <summary>Allocates a producer ID. The callback runs on any thread.</summary>
     public required Action<Action<ErrorCode, long>> AllocateProducerId { get; init; }

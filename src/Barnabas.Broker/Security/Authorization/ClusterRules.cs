@@ -19,7 +19,7 @@ internal static class ClusterRules
                 ErrorCode.TopicAuthorizationFailed,
             StatisticsKind.GroupHistory when !permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.Name) =>
                 ErrorCode.GroupAuthorizationFailed,
-            StatisticsKind.UnreadRecords when !permissions.Authorize(AclOperationCode.ClusterAction) =>
+            StatisticsKind.UnreadRecords or StatisticsKind.MirroredReleases when !permissions.Authorize(AclOperationCode.ClusterAction) =>
                 ErrorCode.ClusterAuthorizationFailed,
             StatisticsKind.Mirrors when !permissions.IsAllowed(AclOperationCode.ClusterAction)
                 && !permissions.Authorize(AclOperationCode.Describe) => ErrorCode.ClusterAuthorizationFailed,

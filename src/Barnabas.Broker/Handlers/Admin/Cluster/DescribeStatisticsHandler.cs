@@ -49,6 +49,10 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
                 request.ExemptIfBroker();
                 request.CompleteOn(lookups, () => FindUnread(message));
                 break;
+            case StatisticsKind.MirroredReleases when message.Positions.Count == 1:
+                request.ExemptIfBroker();
+                lookups.Post(new ActionTask(() => request.Complete(MirroredReleases.Search(statistics.Sources.Replicas, message))));
+                break;
             case StatisticsKind.Mirrors when message.Positions.Count > 0:
                 Respond(mirrors.DescribeCleanedOffsets(message.Positions));
                 break;

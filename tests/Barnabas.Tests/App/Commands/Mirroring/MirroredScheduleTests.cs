@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using Barnabas.Client;
+using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 
@@ -49,6 +51,31 @@ public sealed class MirroredScheduleTests : MirroredClusters
             await OperatedCluster.UntilAsync(async () =>
                 await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync() is [var left] && "outage"u8.SequenceEqual(left.Name));
         }
+    }
+
+    [Fact]
+    public async Task Record_that_the_source_releases_during_the_promotion_is_not_released_again()
+    {
+        await CreateScheduleAsync();
+        await SendAsync(East, "once", "");
+        await MirrorAsync(".*");
+
+        // The target is still read-only, so the record waits here while the source releases it.
+        await West.AssertAsync($"mirror promote dr --topics {Later} --force --execute");
+        await Task.WhenAll(new[] { East, West }.Select(site => site.AssertAsync($"config set topic {Later} barnabas.schedule.delay.ms=0")));
+        await West.WaitForValuesAsync("orders", "a b once");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await SendAsync(West, "next");
+        await West.WaitForValuesAsync("orders", "a b once next");
+
+        // A scheduler on another broker sends this request.
+        var request = new DescribeStatisticsRequest
+        {
+            Kind = (sbyte)StatisticsKind.MirroredReleases, SinceMs = 1,
+            Positions = [new() { TopicId = (await West.Admin.Topics.DescribeAsync("orders")).Id }],
+        };
+        using var client = new WireClient(West.Nodes.GetPort(1));
+        Assert.Equal(0, Assert.Single(client.Call<DescribeStatisticsResponse>(request, 0).Releases).Offset);
     }
 
     [Fact]
