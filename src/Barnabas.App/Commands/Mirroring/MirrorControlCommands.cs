@@ -101,6 +101,11 @@ internal static class MirrorControlCommands
                 await DeleteAsync(admin, definition, detaches ? topics : [], token).ConfigureAwait(false);
                 Console.Error.WriteLine(
                     $"deleted mirror {mirror}" + (detaches ? $", and detached {Wording.Count(topics.Count, "topic")}" : ""));
+                if (!detaches && topics.Count > 0)
+                {
+                    Console.Error.WriteLine("Note: the topics keep their mirror keys for a failback. To end a migration, repeat this "
+                        + "command with --detach.");
+                }
             }
         });
     }

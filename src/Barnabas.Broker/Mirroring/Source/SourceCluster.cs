@@ -46,9 +46,10 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
         host.Length > 0 && port is > 0 and <= ushort.MaxValue ? new HostAndPort(host, port) : null;
 
     /// <summary>Sends a request to one broker. <paramref name="done"/> runs on <paramref name="replyTo"/>.</summary>
+    /// <remarks>If the request is optional and the broker does not support it, there is neither a response nor a reason.</remarks>
     public void Send<TResponse>(
         HostAndPort address, IMessage request, Loop replyTo, Action<TResponse?, string?> done, short minVersion = 0,
-        short maxVersion = short.MaxValue)
+        short maxVersion = short.MaxValue, bool isOptional = false)
         where TResponse : class, IMessage<TResponse> => loop.Post(new ActionTask(() =>
     {
         void Reply(TResponse? response, string? error) => replyTo.Post(new ActionTask(() => done(response, error)));
@@ -59,8 +60,9 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
         }
 
         var connection = Pool.GetConnection(address);
-        var call = new PeerCall<TResponse>(
-            request, (response, failure) => Reply(response, response is null ? access.Explain(connection, failure) : null))
+        var call = new PeerCall<TResponse>(request, (response, failure) => Reply(
+            response,
+            response is not null || (isOptional && failure == PeerFailure.Unsupported) ? null : access.Explain(connection, failure)))
         {
             MinVersion = minVersion, MaxVersion = maxVersion,
         };

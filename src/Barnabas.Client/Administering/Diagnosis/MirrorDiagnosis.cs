@@ -80,7 +80,9 @@ internal static class MirrorDiagnosis
 
         foreach (var line in mirror.GetLines().Where(line => line.State == MirrorStatusLine.Skipped))
         {
-            yield return new(About, $"mirror {name} skips topic {line.Topic}: {line.Note}", IsProblem: false);
+            // The other notes describe topics that are left out deliberately.
+            var isRejected = line.Note!.StartsWith("cannot", StringComparison.Ordinal);
+            yield return new(About, $"mirror {name} skips topic {line.Topic}: {line.Note}", IsProblem: isRejected);
         }
     }
 }

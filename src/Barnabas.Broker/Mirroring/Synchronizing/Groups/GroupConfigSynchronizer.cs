@@ -132,10 +132,11 @@ internal sealed class GroupConfigSynchronizer
 
         // Kafka before 4.1 does not have this request.
         var request = new ListConfigResourcesRequest { ResourceTypes = [(sbyte)ConfigKind.Group] };
-        context.Source.Send<ListConfigResourcesResponse>(address, request, loop, (response, _) =>
+        context.Source.Send<ListConfigResourcesResponse>(address, request, loop, (response, error) =>
         {
+            context.Result.AddError(error);
             _listAtUs = response?.ErrorCode == ErrorCode.ClusterAuthorizationFailed ? loop.DueIn(DeniedRetryMs) : _listAtUs;
             done(response?.ConfigResources.Select(resource => resource.ResourceName) ?? []);
-        }, FirstListVersionWithTypes);
+        }, FirstListVersionWithTypes, isOptional: true);
     }
 }

@@ -84,7 +84,8 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
 
         if (reports[topic.Image.Id][partition] is not { } report || (IsFinal(topic) && !report.IsSettled))
         {
-            context.Result.AddError($"the leader of {topic.Name}-{partition} is not ready");
+            // An earlier round must not hold back the promotion of other topics.
+            context.Result.AddError(IsFinal(topic) ? $"the leader of {topic.Name}-{partition} is not ready" : null);
             return null;
         }
 

@@ -31,9 +31,10 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
         SyncContext context, HostAndPort coordinator, IEnumerable<string> groups, Action<IEnumerable<GroupPositions>> done) =>
         context.Source.Send<DescribeShareGroupOffsetsResponse>(coordinator, CreateRequest(groups), local.Loop, (response, error) =>
         {
+            // A local share group is also looked up in a source that has no share groups.
             context.Result.AddError(error);
-            done(response?.Groups.Select(Convert) ?? []);
-        });
+            done(response?.Groups.Where(group => group.ErrorCode != ErrorCode.UnsupportedVersion).Select(Convert) ?? []);
+        }, isOptional: true);
 
     /// <inheritdoc/>
     public void Read(string group, Action<GroupPositions> done) => local.SendToCoordinator<DescribeShareGroupOffsetsResponse>(

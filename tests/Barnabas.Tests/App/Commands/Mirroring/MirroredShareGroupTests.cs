@@ -51,6 +51,16 @@ public sealed class MirroredShareGroupTests : MirroredClusters
             (await west.Admin.Configs.DescribeAsync(resource)).Single(entry => entry.Name == key).Value == value);
     }
 
+    [Fact]
+    public async Task Local_share_group_does_not_block_a_switch_from_a_source_without_share_groups()
+    {
+        await East.Admin.Cluster.SetFeatureAsync("share.version", 0, FeatureChange.SafeDowngrade);
+        await West.AssertAsync("topic create own");
+        await West.Admin.ShareGroups.SetOffsetsAsync("jobs", new Dictionary<TopicPartition, long> { [new("own", 0)] = 0 });
+        await MirrorAsync();
+        await West.AssertAsync($"mirror promote dr {Now}", "promoted 1 topic");
+    }
+
     // Accepts a number of records, and releases the others.
     private static async Task<string> WorkAsync(Site site, string group, int count)
     {
