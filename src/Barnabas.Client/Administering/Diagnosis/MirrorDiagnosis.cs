@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Client.Administering.Statistics;
 using Barnabas.Protocol.Mirroring;
@@ -10,19 +9,13 @@ internal static class MirrorDiagnosis
 {
     private const string About = "mirrors";
 
-    /// <summary>Returns the findings. A principal that may not read the mirrors gets none.</summary>
+    /// <summary>Returns the findings.</summary>
+    /// <exception cref="BarnabasException">The principal may not read the mirrors.</exception>
     public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken)
     {
-        try
-        {
-            var mirrors = new MirrorAdmin(admin);
-            var definitions = await mirrors.ListAsync(cancellationToken).ConfigureAwait(false);
-            return [.. (await mirrors.DescribeAsync(definitions, null, cancellationToken).ConfigureAwait(false)).SelectMany(Check)];
-        }
-        catch (BarnabasException error) when (error.Error == ErrorCode.ClusterAuthorizationFailed)
-        {
-            return [];
-        }
+        var mirrors = new MirrorAdmin(admin);
+        var definitions = await mirrors.ListAsync(cancellationToken).ConfigureAwait(false);
+        return [.. (await mirrors.DescribeAsync(definitions, null, cancellationToken).ConfigureAwait(false)).SelectMany(Check)];
     }
 
     private static IEnumerable<Finding> Check(MirrorStatus mirror)
