@@ -40,6 +40,12 @@ internal sealed class FollowedPartition
     /// <summary>Whether a response is being applied, or the partition is backing off.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>
+    /// The leader's offsets in the latest response that arrived while the task was waiting for a flush, or null. The leader does not repeat
+    /// them in its fetch session.
+    /// </summary>
+    public (long HighWatermark, long LogStartOffset)? SkippedOffsets { get; set; }
+
     /// <summary>The log end offset at the last fetch.</summary>
     public long EndBefore { get; set; }
 

@@ -165,7 +165,8 @@ internal sealed class ReplicaFetcher
         }
 
         // Removed partitions are dropped here, because searching the list for each would be quadratic when a leader goes away.
-        _updated.RemoveAll(followed => !IsCurrent(followed));
+        // A busy partition would ignore the response, and is added again when it continues.
+        _updated.RemoveAll(followed => followed.IsBusy || !IsCurrent(followed));
 
         // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
         var later = _updated.FindAll(followed => _forgotten.Contains(followed.Key));
@@ -245,15 +246,18 @@ internal sealed class ReplicaFetcher
         {
             while (cursor.NextPartition())
             {
-                var followed = _partitions.GetValueOrDefault((cursor.TopicId, cursor.Partition));
-                if (followed is { IsInSession: true, IsBusy: false })
+                if (!_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed) || !followed.IsInSession)
+                {
+                    continue;
+                }
+
+                if (!followed.IsBusy)
                 {
                     OnResponse(followed, cursor, frame);
                 }
-                else if (followed is not null && cursor.LogStartOffset > followed.Replica.View.LogStartOffset)
+                else if (cursor.Error == ErrorCode.None && cursor.DivergingEpoch < 0)
                 {
-                    // The leader reports a new log start offset only once, unless the partition is added to the session again.
-                    Forget(followed);
+                    followed.SkippedOffsets = (cursor.HighWatermark, cursor.LogStartOffset);
                 }
             }
         }
@@ -285,6 +289,7 @@ internal sealed class ReplicaFetcher
 
         _dependencies.Throttle.RecordBytes(followed.Replica, _dependencies.NodeId, response.RecordsLength, _shared.Loop.NowUs);
         followed.IsBusy = followed.HoldsResponse = true;
+        followed.SkippedOffsets = null;
         _pendingAppends++;
         var task = followed.Task;
         task.Requested = followed.Requested;
@@ -307,6 +312,13 @@ internal sealed class ReplicaFetcher
         else if (isCurrent && followed.Task.Error != ErrorCode.None)
         {
             BackOff(followed);
+        }
+        else if (isCurrent && followed.SkippedOffsets is var (highWatermark, logStartOffset)
+            && (highWatermark > followed.Task.HighWatermark || logStartOffset > followed.Task.LogStartOffset))
+        {
+            followed.SkippedOffsets = null;
+            followed.Task.PrepareOffsetUpdate(highWatermark, logStartOffset);
+            followed.Replica.Shard.Loop.Post(followed.Task);
         }
         else if (isCurrent)
         {
@@ -344,6 +356,7 @@ internal sealed class ReplicaFetcher
     {
         const long Earliest = -2;
         followed.IsBusy = true;
+        followed.SkippedOffsets = null;
         Forget(followed);
         var request = new ListOffsetsRequest
         {

@@ -57,6 +57,14 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// </summary>
     public ErrorCode Error { get; private set; }
 
+    /// <summary>Makes the next run apply only the leader's offsets, after a run that has succeeded.</summary>
+    public void PrepareOffsetUpdate(long highWatermark, long logStartOffset)
+    {
+        Requested = FollowerPosition.From(replica) with { LeaderEpoch = Requested.LeaderEpoch };
+        (Diverging, ResetsLog) = (null, false);
+        (HighWatermark, LogStartOffset) = (highWatermark, logStartOffset);
+    }
+
     /// <inheritdoc/>
     public override void Run()
     {
@@ -84,9 +92,9 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
         var awaitsFlush = replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < replica.Log.LogEndOffset;
         if (Error == ErrorCode.None && (awaitsFlush || !replica.Flushes.IsLogStartStored))
         {
-            // The next fetch confirms that all earlier records, or the log start offset, are on disk.
-            Requested = FollowerPosition.From(replica);
-            (Diverging, ResetsLog) = (null, false);
+            // The next fetch confirms that all earlier records, or the log start offset, are on disk. A log may need several truncations,
+            // so the high watermark of a diverging response must not apply to the records that remain.
+            PrepareOffsetUpdate(Diverging is null ? HighWatermark : 0, LogStartOffset);
             Error = ErrorCode.ReplicaNotAvailable;
         }
 
