@@ -507,6 +507,13 @@ public sealed class PartitionLog
             return;
         }
 
+        // An unclean election or a failback can truncate below the records that retention has left. No segment can hold that offset.
+        if (offset < _writer.Segments[0].BaseOffset)
+        {
+            TruncateFully(offset, _writer.Active.ModifiedMs);
+            return;
+        }
+
         _generation = _generation.End(offset);
         RunOrFail(() =>
         {

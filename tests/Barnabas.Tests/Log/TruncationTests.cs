@@ -34,6 +34,20 @@ public sealed class TruncationTests : IDisposable
     }
 
     [Fact]
+    public void Truncation_below_the_first_segment_restarts_the_log_at_that_offset()
+    {
+        _fixture.Log.TruncateFully(100, nowMs: 1);
+        _fixture.Append(3);
+
+        _fixture.Log.TruncateTo(40);
+
+        Assert.Equal(40, _fixture.Append(2).BaseOffset);
+        Assert.Equal(40, _fixture.Log.View.FirstSegmentOffset);
+        _fixture.ReopenClean();
+        Assert.Equal((40, 42), (_fixture.Log.View.LogStartOffset, _fixture.Log.LogEndOffset));
+    }
+
+    [Fact]
     public void New_segment_never_overwrites_a_non_empty_file()
     {
         _fixture.Append(3);
