@@ -356,7 +356,10 @@ internal sealed class SharePartition
     {
         _isWriting = false;
         var error = result.Error == ErrorCode.None ? default : Translate(result);
-        Complete(_writing, error);
+
+        // After a move between log directories, another object has loaded the state in the same leader epoch. Its read has not fenced this
+        // write, so it may deliver these records again.
+        Complete(_writing, Replica.Failure is null ? error : new ShareError(ErrorCode.NotLeaderOrFollower));
         if (_records is null)
         {
             return;
