@@ -25,13 +25,13 @@ public sealed class MirrorLeader
     private volatile MirrorProgress _progress = new();
     private LoopTimer? _retryTimer;
 
+    // The source's log start offset, and the local log end offset when it was learned.
+    private (long Offset, long LearnedAt) _sourceStart;
+
     internal MirrorLeader(Replica replica) => _replica = replica;
 
     /// <summary>What this leader knows about the source.</summary>
     public MirrorProgress Progress => _progress;
-
-    /// <summary>The source's log start offset, which the log follows up to its high watermark.</summary>
-    internal long SourceStartOffset { get; private set; }
 
     /// <summary>Whether the log still has records that a failback removes.</summary>
     internal bool MustTruncate => Settings is { State: MirrorState.Truncating } settings && Log.LogEndOffset > settings.GetEnd(Index);
@@ -98,13 +98,20 @@ public sealed class MirrorLeader
         : !_replica.Shard.Health.FreeSpace.IsAvailable ? $"the disk of partition {Index} is full"
         : null;
 
+    /// <summary>
+    /// Returns the log start offset that the source requires, or 0. The source of a schedule topic has copied its waiting records to the
+    /// end of the log, so the originals must stay until those copies are committed here too.
+    /// </summary>
+    internal long GetStartOffset(long highWatermark) =>
+        _replica.State.Config.Schedule is null || highWatermark >= _sourceStart.LearnedAt ? _sourceStart.Offset : 0;
+
     /// <summary>Handles a new partition state or configuration.</summary>
     internal void OnStateChanged(ReplicaState before)
     {
         var (old, settings) = (before.Config.Mirror, Settings);
         if (!_replica.State.IsLeader || settings is not { State: MirrorState.Mirroring })
         {
-            SourceStartOffset = 0;
+            _sourceStart = default;
         }
 
         var isRetried = old?.State == MirrorState.Failed && settings?.State is MirrorState.Mirroring or MirrorState.Paused;
@@ -130,7 +137,7 @@ public sealed class MirrorLeader
         }
 
         // The source's retention must never apply to local records.
-        Check.That(SourceStartOffset == 0);
+        Check.That(_sourceStart.Offset == 0);
 
         // A replica is visible to producers just before its first turn.
         Advance();
@@ -157,7 +164,11 @@ public sealed class MirrorLeader
             return error;
         }
 
-        SourceStartOffset = task.SourceStartOffset;
+        if (task.SourceStartOffset != _sourceStart.Offset)
+        {
+            _sourceStart = (task.SourceStartOffset, Log.LogEndOffset);
+        }
+
         _replica.Touch();
         _replica.PublishStaged();
         SkipTo(task.EmptyUntil);

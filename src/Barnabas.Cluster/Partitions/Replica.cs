@@ -451,7 +451,7 @@ public sealed class Replica
             var highWatermark = NextHighWatermark();
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
             _highWatermark = highWatermark;
-            _publishedView = _log.Publish(highWatermark, Math.Max(Following.LogStartOffset, Mirror?.SourceStartOffset ?? 0));
+            _publishedView = _log.Publish(highWatermark, Math.Max(Following.LogStartOffset, Mirror?.GetStartOffset(highWatermark) ?? 0));
         }
         catch (IOException e)
         {
