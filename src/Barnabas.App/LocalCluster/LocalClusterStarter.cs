@@ -43,12 +43,21 @@ internal static class LocalClusterStarter
         }
 
         return new StartedBroker(
-            [.. plan.Nodes.Select(node => node.Client)], () => StopAsync(nodes, runs, LeaveTimeout), WaitForFailureAsync(runs))
+            [.. plan.Nodes.Select(node => node.Client)], () => StopCleanlyAsync(nodes, runs), WaitForFailureAsync(runs))
         {
             Nodes = nodes.Length,
             Http = [.. ready.Result.OfType<IPEndPoint>()],
             Consoles = [.. nodes.Select(node => node.ConsoleUrl).OfType<string>().Distinct()],
         };
+    }
+
+    private static async Task StopCleanlyAsync(NodeProcess[] nodes, Task[] runs)
+    {
+        await StopAsync(nodes, runs, LeaveTimeout).ConfigureAwait(false);
+        if (Array.Exists(nodes, node => node.HasFailedToStop))
+        {
+            throw new StartupException("a node did not shut down cleanly; its log entries above name the cause");
+        }
     }
 
     // All nodes transfer their leadership before any controller stops, because the transfer needs a quorum.

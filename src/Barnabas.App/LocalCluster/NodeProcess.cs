@@ -40,6 +40,9 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
     /// <summary>The standard error of a node that failed to start. Read it after <see cref="RunAsync"/> has completed.</summary>
     public string StartupError => _startupError.ToString().TrimEnd();
 
+    /// <summary>Whether the node reported an error during its requested shutdown. Read it after <see cref="RunAsync"/>.</summary>
+    public bool HasFailedToStop { get; private set; }
+
     /// <summary>Completes when the node has transferred its leadership, after <see cref="Leave"/>.</summary>
     public Task Left => _left.Task;
 
@@ -123,6 +126,7 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
             var code = process.ExitCode;
             _process = null;
             process.Dispose();
+            HasFailedToStop = _stopping.IsCancellationRequested && code == 1;
             return _stopping.IsCancellationRequested ? null
                 : (code > 128 ? $"on signal {code - 128}" : $"with exit code {code}", Stopwatch.GetElapsedTime(startTimestamp));
         }

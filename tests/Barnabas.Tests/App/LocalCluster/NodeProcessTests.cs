@@ -39,6 +39,18 @@ public sealed class NodeProcessTests
         Assert.Contains("warn  node 2, output: no json\n", output());
     }
 
+    [PeerFact(Need.Linux)]
+    public async Task Error_during_a_requested_shutdown_is_reported()
+    {
+        var (node, _) = CreateNode("""echo '{"level":"info","source":"program","message":"ready"}'; cat >/dev/null; exit 1""");
+        var run = node.RunAsync();
+        await node.Ready.WaitAsync(TimeSpan.FromSeconds(60));
+        node.Leave();
+        node.Close();
+        await run.WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.True(node.HasFailedToStop);
+    }
+
     private static (NodeProcess CreateNode, Func<string> Output) CreateNode(string script)
     {
         var output = new MemoryStream();
