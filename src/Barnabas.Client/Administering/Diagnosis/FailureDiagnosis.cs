@@ -27,9 +27,8 @@ internal static class FailureDiagnosis
             .. responses.SelectMany(broker => broker.Value.Failures.Select(failure => Describe(broker.Key, failure))),
 
             // Apache Kafka keeps no such list.
-            .. coverage.Missing.Where(broker => broker.Reason != UnknownReason.NotSupported).Select(broker => new Finding(
-                About, $"whether requests or partitions have failed on broker {broker.NodeId} is unknown: {broker.Message}",
-                IsProblem: false)),
+            .. coverage.Missing.Where(broker => broker.Reason != UnknownReason.NotSupported)
+                .Select(broker => Finding.Unknown(About, $"broker {broker.NodeId} has not reported its failures: {broker.Message}")),
         ];
     }
 
