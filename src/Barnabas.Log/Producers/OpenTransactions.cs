@@ -1,3 +1,5 @@
+using Barnabas.Base;
+
 namespace Barnabas.Log.Producers;
 
 /// <summary>A transaction whose marker is in the log.</summary>
@@ -27,7 +29,8 @@ internal sealed class OpenTransactions
     internal void End(in CompletedTransaction transaction)
     {
         var (first, producer) = (transaction.FirstOffset, transaction.ProducerId);
-        _open.Remove((first, producer));
+        var wasOpen = _open.Remove((first, producer));
+        Check.That(wasOpen);
         _completed.Add(transaction);
     }
 

@@ -148,11 +148,13 @@ public sealed class JournalBuffer(int capacityBytes)
             _pieces = new BytePiece[count * 2];
         }
 
-        var position = 0;
+        var position = Extents[last].Position + Extents[last].Length;
         fixed (byte* start = Bytes)
         {
             for (var (index, at) = (last, count - 1); at >= 0; index = Extents[index].Previous, at--)
             {
+                // The extents of a file are adjacent, and none is left behind.
+                Check.That(Extents[index].Position + Extents[index].Length == position && (Extents[index].Previous < 0) == (at == 0));
                 _pieces[at] = new BytePiece(start + Extents[index].Offset, Extents[index].Length);
                 position = Extents[index].Position;
             }
@@ -173,6 +175,8 @@ public sealed class JournalBuffer(int capacityBytes)
             _files.Add(file);
         }
 
+        // A frame never overwrites bytes that are still cached.
+        Check.That(_extentCount == 0 || Extents[_extentCount - 1].Offset + Extents[_extentCount - 1].Length <= extent.Offset);
         Extents[_extentCount] = extent with { Previous = file.LastExtent };
         file.Add(_extentCount++, journalNumber, isDurable);
         if (file.CachedBytes >= MaxCachedBytesPerFile)

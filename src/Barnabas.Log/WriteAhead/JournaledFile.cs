@@ -73,6 +73,8 @@ internal sealed class JournaledFile : IDiskFile
 
     public void Write(ReadOnlySpan<BytePiece> pieces, long position)
     {
+        // A replay would restore the journal's bytes over these.
+        Check.That(position >= _journaledEnd);
         WriteBack();
         Inner.Write(pieces, position);
         foreach (var piece in pieces)
@@ -115,6 +117,7 @@ internal sealed class JournaledFile : IDiskFile
     internal void Add(int extent, long journalNumber, bool isDurable)
     {
         Check.That(_buffer.Extents[extent].Position == Length);
+        Check.That(extent > _lastExtent && journalNumber >= _lastJournalNumber);
         _buffer.CachedFileCount += _extentCount++ == 0 ? 1 : 0;
         CachedBytes += _buffer.Extents[extent].Length;
         _journaledEnd = (int)Length;
@@ -135,6 +138,7 @@ internal sealed class JournaledFile : IDiskFile
             Interlocked.Add(ref _fileEnd, CachedBytes);
             (_extentCount, CachedBytes) = (0, 0);
             _buffer.CachedFileCount--;
+            Check.That(_buffer.CachedFileCount >= 0 && _fileEnd == _journaledEnd);
         }
     }
 

@@ -160,10 +160,11 @@ internal static class PlantedBugs
                 SetRecoveryPoint(replica.Log, replica.View.LogEndOffset);
                 break;
             case PlantedBug.StableOffsetTooHigh when open.Count > 1:
-                open.RemoveAt(0);
+                open.Sort((one, other) => other.FirstOffset.CompareTo(one.FirstOffset));
                 break;
-            case PlantedBug.RetentionPastOpenTransaction:
-                open.RemoveAll(transaction => transaction.FirstOffset < replica.View.LogStartOffset);
+            case PlantedBug.RetentionPastOpenTransaction when open is [var oldest] && oldest.FirstOffset < replica.View.LogStartOffset:
+                // Only the first entry counts. Removing the transaction instead would fail an internal check at its marker.
+                open.Insert(0, (long.MaxValue, -1));
                 break;
         }
     }
