@@ -48,6 +48,7 @@ export async function startCluster(givenPorts) {
       offsets.topic.num.partitions=3
       transaction.state.log.num.partitions=3
       group.initial.rebalance.delay.ms=0
+      broker.session.timeout.ms=60000
       barnabas.console.listen=${ports[9 + index]}
       barnabas.console.listener.name=SASL_PLAINTEXT`, { mode: 0o600 });
     const child = launch(['start', file], ['ignore', 'pipe', 'inherit']);

@@ -200,9 +200,7 @@ test('a user without permissions sees what is needed', async () => {
 test('with a node down, pages name it, and records remain readable', async () => {
   await page.goto(`${url}/cluster`);
   cluster.nodes[2].process.kill('SIGSTOP');
-
-  // A slow host may refresh the page only after the controller has fenced the node.
-  await see(/Waiting for the cluster|has not returned|^2 of 3$/);
+  await see(/Waiting for the cluster|has not returned/);
   cluster.nodes[2].process.kill('SIGKILL');
   await page.getByRole('row', { name: /Broker 3 .*down .*unknown/ }).waitFor();
   await click('Overview');

@@ -4,10 +4,18 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Clusters;
 
-/// <summary>Tests a Kafka broker in a Barnabas cluster: each replicates from the other, and the logs are byte-identical.</summary>
+/// <summary>Tests clusters of Barnabas and Apache Kafka brokers: each replicates from the other, and the logs are byte-identical.</summary>
 public sealed class MixedClusterTests
 {
     private static readonly byte[] Lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(i => $"record {i}\n")));
+
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    public void Barnabas_broker_joins_a_Kafka_cluster()
+    {
+        using var kafka = BrokerProcess.Start(BrokerKind.Kafka);
+        using var barnabas = BrokerProcess.Join(kafka, 2);
+        CheckReplication(kafka, barnabas);
+    }
 
     [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Kafka_broker_joins_a_Barnabas_cluster()

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Operator;
 
 /// <summary>
-/// Drives Kafka and Barnabas with the same seeded history, and swaps their data directories twice. After each swap, each
+/// Drives Kafka and Barnabas with the same seeded history, and swaps their data directories repeatedly. After each swap, each
 /// implementation must serve exactly what the other served, both directories must stay equivalent, and Kafka's dump-log must find no
 /// problem in what Barnabas wrote. BARNABAS_EXCHANGE_SEED=N selects another history.
 /// </summary>
@@ -12,11 +12,12 @@ namespace Barnabas.Conformance.Operator;
 [Collection(ToolsCollection.Name)]
 public sealed class HistoryExchangeTests(BrokerFixture fixture)
 {
-    private const int Swaps = 2, Steps = 90;
+    private const int Steps = 90;
     private static readonly string[] Problems =
         ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
 
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_EXCHANGE_SEED") ?? "1");
+    private static readonly int Swaps = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_SWAPS") ?? "2");
 
     [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DescribeProducers])]
     [InlineData("stop, kill", nameof(BrokerKind.Kafka44))]
@@ -38,7 +39,7 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
             var (leftBefore, rightBefore) = (left.Capture(), right.Capture());
             var difference = DumpComparison.BetweenBrokers(leftBefore, rightBefore, beginMs, BrokerHistory.IsBrokerSpecific);
             Assert.True(difference.Length == 0, $"{stopModes}, before swap {swap}, the first directory has {left.Kind}:\n{difference}");
-            Stop(kills[swap], left, right);
+            Stop(kills[swap % kills.Length], left, right);
             Start(left, right.Kind, right, left.Kind);
             AssertUnchanged(leftBefore, left, stopModes, swap);
             AssertUnchanged(rightBefore, right, stopModes, swap);

@@ -49,6 +49,16 @@ internal static class MovedGroup
             },
             1);
 
+    public static ErrorCode Commit(MessageConnection connection, string member, (int Epoch, Owned Partitions) owned, long offset)
+    {
+        var request = new OffsetCommitRequest { GroupId = "moved-group", MemberId = member, GenerationIdOrMemberEpoch = owned.Epoch };
+        request.Topics.Add(new()
+        {
+            Name = "moved", Partitions = [new() { PartitionIndex = owned.Partitions[0].Partitions[0], CommittedOffset = offset }],
+        });
+        return connection.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode;
+    }
+
     public static ConsumerGroupDescribeResponse.DescribedGroup Describe(MessageConnection connection) =>
         connection.Call<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["moved-group"] }, 1).Groups[0];
 
