@@ -27,10 +27,10 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="Log">The operator log.</param>
 /// <param name="Failed">Called on any thread with a fatal failure.</param>
 /// <param name="Failures">Receives the failures of single partitions.</param>
-/// <param name="ManyLogs">See <see cref="LogOverrides.ManyLogs"/>.</param>
+/// <param name="Overrides">The limits that the simulator lowers.</param>
 internal sealed record LogManagerDependencies(
     NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
-    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed, ContainedFailures Failures, int ManyLogs);
+    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed, ContainedFailures Failures, LogOverrides Overrides);
 
 /// <summary>
 /// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
@@ -61,6 +61,7 @@ internal sealed class LogManager : IMetadataSubscriber
             Loop = new Loop("moves", dependencies.Threads.Background, dependencies.Clock, maxTasksPerTurn: 4),
             BytesPerSecond = () =>
                 dependencies.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
+            ChunkBytes = dependencies.Overrides.MoveChunkBytes,
             Assign = (assignment, done) => dependencies.Reports.Assign([assignment], done),
             Randomness = dependencies.Randomness.Split(),
             Report = message => dependencies.Log.Warn("replicas", message),
@@ -242,7 +243,7 @@ internal sealed class LogManager : IMetadataSubscriber
 
     private void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
-        var batches = _maintenance.SelectMany(maintenance => maintenance.PlanClose(_dependencies.ManyLogs)).ToList();
+        var batches = _maintenance.SelectMany(maintenance => maintenance.PlanClose(_dependencies.Overrides.ManyLogs)).ToList();
         _dependencies.Threads.RunInParallel(
             batches.Count,
             i => batches[i](),

@@ -54,7 +54,7 @@ internal sealed class BrokerStage
         _reports = metadata.CreateDirectoryReports();
         Logs = new LogManager(new LogManagerDependencies(
             metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set,
-            _failures, dependencies.LogOverrides.ManyLogs));
+            _failures, dependencies.LogOverrides));
 
         var listener = new ReplicationConfig(config).Listener;
         HostAndPort? FindAddress(int brokerId) =>

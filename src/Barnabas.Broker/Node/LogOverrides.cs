@@ -1,6 +1,7 @@
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
+using Barnabas.Log.Copying;
 
 namespace Barnabas.Broker.Node;
 
@@ -18,6 +19,9 @@ internal sealed record LogOverrides
 
     /// <summary>The number of logs in a directory from which a clean shutdown writes no index files for small logs.</summary>
     public int ManyLogs { get; init; } = 1000;
+
+    /// <summary>The bytes that a move between log directories copies in one step.</summary>
+    public int MoveChunkBytes { get; init; } = LogCopy.DefaultChunkBytes;
 
     /// <summary>Adjusts the log cleaner's settings.</summary>
     public Func<CleanerSettings, CleanerSettings> Cleaner { get; init; } = settings => settings;

@@ -10,9 +10,12 @@ namespace Barnabas.Log.Copying;
 /// </summary>
 public sealed class LogCopy : IDisposable
 {
-    private const int ChunkBytes = 1 << 20;
+    /// <summary>The size of one read, unless a batch is larger.</summary>
+    public const int DefaultChunkBytes = 1 << 20;
+
     private readonly PartitionLog _log;
-    private BufferLease _buffer = BufferPool.RentUnpooled(ChunkBytes);
+    private readonly int _chunkBytes;
+    private BufferLease _buffer;
     private int _read;
 
     // The generation of the source that the copy matches.
@@ -21,10 +24,12 @@ public sealed class LogCopy : IDisposable
     /// <summary>
     /// Copies into an open log, which must be empty, or be passed to <see cref="Reconcile"/> with the same view of the source.
     /// </summary>
-    public LogCopy(PartitionLog log, LogView source)
+    public LogCopy(PartitionLog log, LogView source, int chunkBytes = DefaultChunkBytes)
     {
         _log = log;
         _generation = source.Generation;
+        _chunkBytes = chunkBytes;
+        _buffer = BufferPool.RentUnpooled(chunkBytes);
     }
 
     /// <summary>The destination log.</summary>
@@ -157,7 +162,7 @@ public sealed class LogCopy : IDisposable
 
     private bool ReadChunk(LogView source, ref ErrorCode error)
     {
-        var slice = source.Slice(Math.Max(_log.LogEndOffset, source.LogStartOffset), ChunkBytes, ReadLimit.LogEnd, minOneBatch: true);
+        var slice = source.Slice(Math.Max(_log.LogEndOffset, source.LogStartOffset), _chunkBytes, ReadLimit.LogEnd, minOneBatch: true);
         if (slice.Bytes.IsEmpty)
         {
             error = slice.IsStale ? ErrorCode.None : slice.ErrorCode;

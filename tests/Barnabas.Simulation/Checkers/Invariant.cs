@@ -81,6 +81,9 @@ internal enum Invariant
     /// <summary>A tombstone stays for at least <c>delete.retention.ms</c>.</summary>
     TombstoneRetention,
 
+    /// <summary>Without retention, a log start offset advances only as far as a request or a mirror's source says.</summary>
+    DeletionRequested,
+
     /// <summary>At most one node leads a partition or the quorum in an epoch.</summary>
     SingleLeader,
 
@@ -155,6 +158,9 @@ internal enum Invariant
 
     /// <summary>A held record gets each check once and on time, and is parked only after its last check.</summary>
     ChecksCounted,
+
+    /// <summary>A record that is cancelled or purged before its due time is never released.</summary>
+    CancelWins,
 
     /// <summary>A share group finishes every record, and only by an acknowledgement or at the delivery limit.</summary>
     EveryRecordFinished,

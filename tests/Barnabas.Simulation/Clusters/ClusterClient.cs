@@ -21,7 +21,7 @@ internal abstract class ClusterClient
     private readonly PeerConnectionPool _shared;
     private readonly PeerConnection[] _connections;
     private readonly LoopTimer _nextRequestTimer;
-    private readonly (int Node, int Epoch)[] _leaders = new (int, int)[WholeClusterWorld.Partitions];
+    private readonly Dictionary<(string Topic, int Partition), (int Node, int Epoch)> _leaders = [];
 
     protected ClusterClient(WholeClusterWorld world, PeerConnectionPool shared, Randomness random)
     {
@@ -65,7 +65,8 @@ internal abstract class ClusterClient
     protected void Produce(
         int partition, byte[] batch, string? transactionalId, Action<long> onAcknowledged, Func<ErrorCode, bool>? handleRejection = null)
     {
-        var leader = _leaders[partition].Node;
+        var key = (Topic.Name, partition);
+        var (leader, epoch) = _leaders.GetValueOrDefault(key);
         if (leader <= 0)
         {
             FindLeader(partition);
@@ -82,7 +83,7 @@ internal abstract class ClusterClient
         Send<ProduceResponse>(leader, request, reply =>
         {
             var response = reply?.Responses[0].PartitionResponses[0];
-            World.Log($"{this} to partition {partition} on node {leader}: {response?.ErrorCode} at offset {response?.BaseOffset}");
+            World.Log($"{this} to {key.Name}-{partition} on node {leader}: {response?.ErrorCode} at offset {response?.BaseOffset}");
             switch (response?.ErrorCode)
             {
                 case ErrorCode.None:
@@ -90,7 +91,7 @@ internal abstract class ClusterClient
                     break;
                 case null or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition
                     or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend:
-                    _leaders[partition].Node = 0;
+                    _leaders[key] = (0, epoch);
                     break;
                 case { } error when handleRejection?.Invoke(error) == true:
                     break;
@@ -133,10 +134,10 @@ internal abstract class ClusterClient
             if (reply?.Topics[0] is { ErrorCode: ErrorCode.None } topic)
             {
                 var found = topic.Partitions.First(p => p.PartitionIndex == partition);
-                if (found.LeaderEpoch >= _leaders[partition].Epoch)
+                if (found.LeaderEpoch >= _leaders.GetValueOrDefault((Topic.Name, partition)).Epoch)
                 {
                     // Like real clients, ignore older leader epochs: an isolated node can report itself as leader for a long time.
-                    _leaders[partition] = (found.LeaderId, found.LeaderEpoch);
+                    _leaders[(Topic.Name, partition)] = (found.LeaderId, found.LeaderEpoch);
                 }
             }
 

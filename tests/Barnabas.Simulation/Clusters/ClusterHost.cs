@@ -19,7 +19,7 @@ internal sealed class ClusterHost
     /// <summary>The broker session timeout.</summary>
     public const int SessionMs = 2000;
 
-    /// <summary>The segment size of every topic.</summary>
+    /// <summary>The default segment size of every topic.</summary>
     public const int SegmentBytes = 3_000;
 
     /// <summary>The port of the SASL_SSL listener, in clusters that have one.</summary>
@@ -59,11 +59,19 @@ internal sealed class ClusterHost
             Loops = Loops,
             Randomness = world.Random.Split(),
             Config = CreateConfig(id, world),
+            MemoryBytes = world.Shape.MemoryBytes,
             HasPeers = true,
             WrapControllerHandler = (node, handler) => WholeClusterBugs.WrapControllerHandler(world.Bug, node, handler),
         };
-        _host = host with { Shape = host.Shape with { Log = log => log with { SegmentBytes = SegmentBytes, IndexIntervalBytes = 300 } } };
-        Disk.CreateDirectory(SimEnvironment.DataPath);
+        _host = host with
+        {
+            Shape = host.Shape with
+            {
+                Log = log => log with { SegmentBytes = world.Shape.SegmentBytes, IndexIntervalBytes = 300 },
+                MoveChunkBytes = world.Shape.MoveChunkBytes,
+            },
+        };
+        Array.ForEach(world.Shape.Directories, Disk.CreateDirectory);
         Disk.SyncAll();
     }
 
@@ -115,6 +123,7 @@ internal sealed class ClusterHost
             _world.RunUntil(() => node.IsStopped, $"node {Id} stops");
         }
 
+        Node?.FreeColdBlocks();
         Node = null;
         Wire.ResetAll();
         Loops.Clear();
@@ -154,8 +163,8 @@ internal sealed class ClusterHost
     {
         _world.Faults.Add("lost disk");
         _world.Log($"node {Id} loses its disk");
-        Disk.DeleteDirectory(SimEnvironment.DataPath);
-        Disk.CreateDirectory(SimEnvironment.DataPath);
+        Array.ForEach(_world.Shape.Directories, Disk.DeleteDirectory);
+        Array.ForEach(_world.Shape.Directories, Disk.CreateDirectory);
         Disk.SyncAll();
     }
 
@@ -190,7 +199,7 @@ internal sealed class ClusterHost
             [
                 KeyValuePair.Create("process.roles", !hasDedicatedControllers ? "broker,controller" : id > size ? "controller" : "broker"),
                 KeyValuePair.Create("node.id", id.ToString(CultureInfo.InvariantCulture)),
-                KeyValuePair.Create("log.dirs", SimEnvironment.DataPath),
+                KeyValuePair.Create("log.dirs", string.Join(',', world.Shape.Directories)),
                 KeyValuePair.Create("barnabas.log.recovery.background", id % 2 == 0 ? "on" : "off"),
                 KeyValuePair.Create("listeners", FormatListeners(id, world, _ => "127.0.0.1")),
                 KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, world.GetHostName)),

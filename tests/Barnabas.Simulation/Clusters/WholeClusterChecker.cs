@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -16,7 +17,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     public const string FollowerTruncated = "follower truncation", LeaderLostInFlight = "leader lost with records in flight",
         CoordinatorMoved = "group coordinator moved";
     private readonly Dictionary<Replica, (LogView View, ReplicaState State)> _seen = [];
-    private readonly Dictionary<TopicPartition, ObservedPartition> _partitions = [];
+    private readonly Dictionary<(Uuid TopicId, int Partition), ObservedPartition> _partitions = [];
     private readonly Dictionary<int, int> _controllers = [];
 
     /// <summary>Raised after a step that changed a replica's log or state, while the host's disk may be inspected.</summary>
@@ -26,8 +27,11 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     public CommittedLogModel[] Histories { get; } =
         [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
 
-    /// <summary>Whether a failback may remove committed records of the topic, which is then no longer checked here.</summary>
+    /// <summary>Whether a failback may remove committed records of the workload's topics, which are then not checked here.</summary>
     public bool IsTopicTruncated { get; set; }
+
+    /// <summary>Whether <see cref="Histories"/> are kept. They require that no record of the topic is deleted or compacted.</summary>
+    public bool HasHistories { get; set; } = true;
 
     /// <summary>The node that leads the latest epoch of the only offsets partition, or 0.</summary>
     public int GroupCoordinator { get; private set; }
@@ -64,9 +68,9 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     private void Verify(int node, Replica replica, LogView? before)
     {
         var (partition, view, state) = (replica.Partition, replica.View, replica.State);
-        if (!_partitions.TryGetValue(partition, out var observed))
+        if (!_partitions.TryGetValue((replica.TopicId, partition.Partition), out var observed))
         {
-            _partitions.Add(partition, observed = new ObservedPartition());
+            _partitions.Add((replica.TopicId, partition.Partition), observed = new ObservedPartition());
         }
 
         if (view.LogEndOffset < before?.LogEndOffset)
@@ -74,7 +78,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
             world.Log($"node {node} truncates {partition} from {Describe(before)} to {Describe(view)}");
         }
 
-        if (IsTopicTruncated && partition.Topic == WholeClusterWorld.Topic)
+        if (IsTopicTruncated && world.Topics.Contains(partition.Topic))
         {
             return;
         }
@@ -104,7 +108,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
             world.Faults.Add(FollowerTruncated);
         }
 
-        if (from < view.HighWatermark)
+        if (HasHistories && from < view.HighWatermark)
         {
             Histories[partition.Partition].Verify(CommittedLogModel.Read(view, from, view.HighWatermark), $"{node}");
         }

@@ -72,15 +72,17 @@ internal sealed class WholeClusterWorld
     /// <param name="bug">The bug to plant.</param>
     /// <param name="settings">Additional broker settings.</param>
     /// <param name="neighbor">Another cluster, with which this one shares its time and network. A step of either runs both.</param>
+    /// <param name="shape">The storage and the memory of the hosts.</param>
     public WholeClusterWorld(
         ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000,
         WholeClusterBug bug = WholeClusterBug.None, IReadOnlyDictionary<string, string>? settings = null,
-        WholeClusterWorld? neighbor = null)
+        WholeClusterWorld? neighbor = null, HostShape? shape = null)
     {
         (Clock, Network, Trace, Faults) =
             neighbor is null ? (new(), new(), new(), new()) : (neighbor.Clock, neighbor.Network, neighbor.Trace, neighbor.Faults);
         Prefix = neighbor is null ? "" : "west-";
-        Settings = new Dictionary<string, string>([.. SimJournal.GetSettings(SimJournal.IsOn(seed)), .. settings?.ToArray() ?? []]);
+        Settings = (settings?.ToArray() ?? []).UnionBy(SimJournal.GetSettings(SimJournal.IsOn(seed)), pair => pair.Key).ToDictionary();
+        Shape = shape ?? new HostShape();
         (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
         Events = neighbor?.Events ?? new SimEvents(Clock);
@@ -129,6 +131,8 @@ internal sealed class WholeClusterWorld
     public int Size { get; }
 
     public long MaxLagMs { get; }
+
+    public HostShape Shape { get; }
 
     public WholeClusterBug Bug { get; }
 
@@ -416,13 +420,17 @@ internal sealed class WholeClusterWorld
     /// <summary>Creates the topic, and waits until all nodes have it.</summary>
     public void CreateTopic()
     {
-        var request = new CreateTopicsRequest
-        {
-            TimeoutMs = 10_000,
-            Topics = [new() { Name = Topic, NumPartitions = Partitions, ReplicationFactor = (short)Size }],
-        };
-        SendAndWait<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
+        CreateTopic(Topic, Partitions);
         AwaitTopic();
+    }
+
+    /// <summary>Creates a topic with a replica on every broker.</summary>
+    public void CreateTopic(string name, int partitions, params (string Key, string Value)[] configs)
+    {
+        var topic = new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = partitions, ReplicationFactor = (short)Size };
+        topic.Configs = [.. configs.Select(pair => new CreateTopicsRequest.CreatableTopicConfig { Name = pair.Key, Value = pair.Value })];
+        var request = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [topic] };
+        SendAndWait<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
     }
 
     /// <summary>Waits until all nodes have the topic.</summary>
@@ -560,11 +568,11 @@ internal sealed class WholeClusterWorld
             && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty))
         && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length)));
 
-    /// <summary>Whether all replicas of the topic have the same end, and no transaction is open.</summary>
-    public bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
-        GetReplicas(partition).ToList() is var replicas && replicas.Count == Size
+    /// <summary>Whether all replicas of each topic have the same end, and no transaction is open.</summary>
+    public bool AreEqual() => Topics.All(topic => Enumerable.Range(0, Partitions).All(partition =>
+        GetReplicas(partition, topic).ToList() is var replicas && replicas.Count == Size
         && replicas.TrueForAll(
-            r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset));
+            r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset)));
 
     private string Describe(ClusterHost host)
     {
@@ -573,11 +581,12 @@ internal sealed class WholeClusterWorld
             return $"node {host.Id} is down";
         }
 
-        var partitions = node.Image.Topics.Find(FaultedTopic)?.Partitions.Select(
-            p => $"leader {p.Leader}, ISR {string.Join(' ', p.Isr)}, epoch {p.LeaderEpoch}") ?? [];
-        var replicas = node.Replicas.Where(replica => replica.Partition.Topic == FaultedTopic).Select(replica =>
-            $"{replica.Partition.Partition}: "
-                + $"{replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
+        var partitions = node.Image.Topics.All.SelectMany(topic => topic.Partitions.Select((p, index) => (topic.Name, index, p)))
+            .Where(each => each.Name == FaultedTopic || each.p.Isr.Length < each.p.Replicas.Length)
+            .Select(each => $"{each.Name}-{each.index} has leader {each.p.Leader}, ISR {string.Join(' ', each.p.Isr)}");
+        var replicas = node.Replicas.Where(replica => Topics.Contains(replica.Partition.Topic)).Select(replica =>
+            $"{replica.Partition}: {replica.View.LogStartOffset} to {replica.View.HighWatermark} of {replica.View.LogEndOffset} "
+                + $"in epoch {replica.State.LeaderEpoch}");
         return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";
     }

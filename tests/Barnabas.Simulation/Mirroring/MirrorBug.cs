@@ -39,12 +39,13 @@ internal static class MirrorBugs
                 handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(each => each.CommittedOffset += Excess)))
             : handler;
 
-    // The mirror is the source's only consumer.
+    // The mirror is the only consumer with a fetch session.
     private static void SkipOffset(FetchRequest message)
     {
         foreach (var partition in message.Topics.SelectMany(topic => topic.Partitions))
         {
-            var isSkipped = message.ReplicaState.ReplicaId < 0 && partition.FetchOffset % SkippedEvery == SkippedEvery - 1;
+            var isSkipped = message is { ReplicaState.ReplicaId: < 0, SessionEpoch: >= 0 }
+                && partition.FetchOffset % SkippedEvery == SkippedEvery - 1;
             partition.FetchOffset += isSkipped ? 1 : 0;
         }
     }

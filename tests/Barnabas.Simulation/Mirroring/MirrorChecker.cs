@@ -2,10 +2,10 @@ using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
-using Barnabas.Protocol.Records;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
-using Barnabas.Simulation.Replicas;
+using Barnabas.Simulation.Features;
+using Barnabas.Simulation.Features.Logs;
 
 namespace Barnabas.Simulation.Mirroring;
 
@@ -17,7 +17,8 @@ internal static class MirrorChecker
     /// <summary>Checks a replica after a step that has changed it.</summary>
     public static void VerifyReplica(ClusterHost host, Replica replica)
     {
-        if (replica.State.Config.Mirror is not { } settings)
+        // A replica that a move has retired does not change its log any more.
+        if (replica.State.Config.Mirror is not { } settings || replica.Failure is not null)
         {
             return;
         }
@@ -29,34 +30,34 @@ internal static class MirrorChecker
     }
 
     /// <summary>Checks the logs of a promoted topic and of its source, whose replicas have all records.</summary>
-    public static void VerifyPromotion(WholeClusterWorld source, WholeClusterWorld target, MirrorTopicSettings settings, int partition)
+    public static void VerifyPromotion(FeatureSite target, string topic, MirrorTopicSettings settings)
     {
-        var (end, promotedEnd) = (settings.Ends[partition], settings.PromotedEnds[partition]);
-        var original = source.GetReplicas(partition).First();
-        var tail = Decode(Read(original, end, original.View.LogEndOffset));
-        foreach (var replica in target.GetReplicas(partition))
+        for (var partition = 0; partition < WholeClusterWorld.Partitions; partition++)
         {
-            VerifyIdentical(original, replica, end);
-            var transactions = new TransactionModel();
-            var (mirrored, markers) = (Decode(Read(replica, 0, end)), Decode(Read(replica, end, promotedEnd)));
-            mirrored.ForEach(transactions.Add);
-            var open = mirrored.Select(batch => batch.ProducerId).Distinct().Where(transactions.IsOpen).Order();
-            Invariant.TransactionAtomic.Require(
-                markers.TrueForAll(batch => batch.IsAbort) && markers.Select(batch => batch.ProducerId).Order().SequenceEqual(open),
-                $"the transactions of [{string.Join(' ', open)}] are open at {end}, but the log continues with {string.Concat(markers)}");
-            var local = Decode(Read(replica, promotedEnd, replica.View.LogEndOffset)).Select(batch => batch.ProducerId);
-            Invariant.SourceProducersForgotten.Require(
-                replica.Log.Producers.Entries.Select(entry => entry.ProducerId).ToHashSet().SetEquals(local),
-                $"a replica of partition {partition} has other producers than its batches from {promotedEnd} on");
-        }
+            var ledger = target.Logs.Get(topic, partition);
+            var (end, promotedEnd) = (settings.Ends[partition], settings.PromotedEnds[partition]);
+            VerifyMarkers(ledger, promotedEnd);
+            var local = ledger.GetBatches(promotedEnd, ledger.End).Select(batch => batch.ProducerId).Where(id => id >= 0).ToHashSet();
+            foreach (var replica in target.Cluster.GetReplicas(partition, topic))
+            {
+                var known = replica.Log.Producers.Entries.Select(entry => entry.ProducerId).ToHashSet();
+                Invariant.SourceProducersForgotten.Require(
+                    ledger.DeletedEnd > promotedEnd ? known.IsSubsetOf(local) : known.SetEquals(local),
+                    $"a replica of {ledger} has other producers than its batches from {promotedEnd} on");
+            }
 
-        // A coordinator may repeat a marker at any time.
-        var isComplete = promotedEnd == end && tail.TrueForAll(batch => batch.IsControl);
-        Invariant.PromotionComplete.Require(
-            settings.IsForced || isComplete, $"partition {partition} was promoted at {end}..{promotedEnd}, before {string.Concat(tail)}");
-        if (!isComplete)
-        {
-            target.Faults.Add(promotedEnd > end ? TransactionAborted : TailLost);
+            // The source keeps releasing after the promotion, and a coordinator may repeat a marker at any time.
+            var lost = ledger.Origin!.Records.Where(each => each.Offset >= end && !DeliveryLedger.IsFromBroker(each.Record)).ToList();
+            var isComplete = promotedEnd == end && lost.Count == 0;
+            Invariant.PromotionComplete.Require(
+                settings.IsForced || isComplete, $"{ledger} was promoted at {end}..{promotedEnd}, before {string.Concat(lost)}");
+            if (!isComplete)
+            {
+                target.Cluster.Faults.Add(promotedEnd > end ? TransactionAborted : TailLost);
+            }
+
+            ledger.Used |= Feature.Promotion;
+            ledger.Origin.Used |= Feature.Promotion;
         }
     }
 
@@ -67,27 +68,30 @@ internal static class MirrorChecker
         for (var partition = 0; partition < WholeClusterWorld.Partitions; partition++)
         {
             var (expected, found) = (original.GetValueOrDefault(partition, -1), copied.GetValueOrDefault(partition, -1));
+
+            // Only abort markers lie between the mirrored end and the promoted end.
             Invariant.FetchedOffsetValid.Require(
-                found <= settings.Ends[partition], $"the group is at {found}, beyond the mirrored end of partition {partition}");
+                found <= settings.PromotedEnds[partition], $"the group is at {found}, beyond the promoted end of partition {partition}");
             Invariant.PromotionComplete.Require(
                 settings.IsForced || found == expected, $"the group is at {found} instead of {expected} in partition {partition}");
         }
     }
 
-    /// <summary>Checks that two replicas have the same batches below an offset, except for the leader epochs.</summary>
-    public static void VerifyIdentical(Replica original, Replica copy, long end)
+    // A leader may not know a transaction whose batches were all deleted.
+    private static void VerifyMarkers(PartitionLedger ledger, long promotedEnd)
     {
-        var (expected, found) = (Read(original, 0, end), Read(copy, 0, end));
-        expected.Concat(found).ToList().ForEach(batch => BatchStamp.SetPartitionLeaderEpoch(batch, 0));
-        var index = expected.Zip(found).TakeWhile(pair => pair.First.AsSpan().SequenceEqual(pair.Second)).Count();
-        Invariant.MirrorIdentical.Require(
-            index == expected.Count && index == found.Count,
-            $"{copy.Partition} has {Decode(found).ElementAtOrDefault(index)} instead of {Decode(expected).ElementAtOrDefault(index)}");
+        var transactions = new TransactionModel();
+        var mirrored = ledger.GetBatches(0, ledger.MirroredEnd).ToList();
+        mirrored.ForEach(transactions.Add);
+        var open = mirrored.Where(batch => transactions.IsOpen(batch.ProducerId)).GroupBy(batch => batch.ProducerId).ToList();
+        var markers = ledger.GetBatches(ledger.MirroredEnd, promotedEnd).ToList();
+        var aborted = markers.Where(batch => batch.IsAbort).Select(batch => batch.ProducerId).ToHashSet();
+        Invariant.TransactionAtomic.Require(
+            aborted.Count == markers.Count && aborted.IsSubsetOf(open.Select(each => each.Key))
+                && open.TrueForAll(each => aborted.Contains(each.Key) || ledger.MayBeGone(each.Last().LastOffset)),
+            $"the transactions of [{string.Join(' ', open.Select(each => each.Key))}] are open at {ledger.MirroredEnd}, "
+                + $"but {ledger} continues with {string.Concat(markers)}");
     }
-
-    private static List<byte[]> Read(Replica replica, long from, long to) => CommittedLogModel.Read(replica.View, from, to);
-
-    private static List<LoggedBatch> Decode(List<byte[]> batches) => batches.ConvertAll(batch => LoggedBatch.Read(batch, "a replica")[0]);
 
     private static Dictionary<int, long> FetchOffsets(WholeClusterWorld world)
     {

@@ -3,8 +3,10 @@ using Barnabas.Simulation.Clusters;
 
 namespace Barnabas.Simulation.Mirroring;
 
-/// <summary>A consumer of the source without lag, which commits the high watermarks of all partitions. Owned by its loop.</summary>
-internal sealed class MirrorCommitter(WholeClusterWorld world)
+/// <summary>A consumer of the source, which commits offsets for all partitions. Owned by its loop.</summary>
+/// <param name="world">The source.</param>
+/// <param name="getOffset">Returns the next offset to commit for a partition.</param>
+internal sealed class MirrorCommitter(WholeClusterWorld world, Func<int, long> getOffset)
     : ClusterCommitter(world, new CommittedOffsets(Group), world.Connections, world.Random.Split())
 {
     public const string Group = "readers";
@@ -26,7 +28,7 @@ internal sealed class MirrorCommitter(WholeClusterWorld world)
         }
         else if (World.IsWriting || !IsDone)
         {
-            Commit(_pending ??= Array.ConvertAll(World.Checker.Histories, history => history.End));
+            Commit(_pending ??= [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(getOffset)]);
         }
         else
         {

@@ -8,7 +8,10 @@ using Barnabas.Simulation.Clusters;
 namespace Barnabas.Simulation.Mirroring;
 
 /// <summary>Sends the requests of the mirror commands to one cluster, and repeats each step until it succeeds. Owned by its loop.</summary>
-internal sealed class MirrorOperator(WholeClusterWorld world) : ClusterClient(world, world.Connections, world.Random.Split())
+/// <param name="world">The cluster.</param>
+/// <param name="topic">The topic whose state the operator changes and observes.</param>
+internal sealed class MirrorOperator(WholeClusterWorld world, string topic = WholeClusterWorld.Topic)
+    : ClusterClient(world, world.Connections, world.Random.Split())
 {
     public const string Mirror = "dr";
 
@@ -26,7 +29,7 @@ internal sealed class MirrorOperator(WholeClusterWorld world) : ClusterClient(wo
 
     /// <summary>Changes the topic's state and other keys.</summary>
     public void SetState(MirrorState state, params (string Key, string? Value)[] keys) => Set(
-        new ConfigResource(ConfigKind.Topic, WholeClusterWorld.Topic),
+        new ConfigResource(ConfigKind.Topic, topic),
         [(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)), .. keys]);
 
     /// <summary>Waits for a condition outside the cluster.</summary>
@@ -40,7 +43,7 @@ internal sealed class MirrorOperator(WholeClusterWorld world) : ClusterClient(wo
         {
             Send<DescribeStatisticsResponse>(node, new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors }, reply =>
             {
-                reports.AddRange(reply?.Mirrors.SelectMany(mirror => mirror.Partitions) ?? []);
+                reports.AddRange(reply?.Mirrors.SelectMany(mirror => mirror.Partitions).Where(report => report.Topic == topic) ?? []);
                 if (--pending == 0)
                 {
                     Continue(reports.OrderByDescending(report => report.LeaderEpoch).DistinctBy(report => report.Partition)
@@ -50,13 +53,26 @@ internal sealed class MirrorOperator(WholeClusterWorld world) : ClusterClient(wo
         }
     });
 
-    /// <summary>Waits as a planned promotion does, once its source has no producers.</summary>
+    /// <summary>Runs an action after the preceding steps. The action may add steps.</summary>
+    public void Then(Action action) => _steps.Enqueue(() =>
+    {
+        action();
+        Continue(isStepDone: true);
+    });
+
+    /// <summary>Deletes the topic, so that the mirror copies it again.</summary>
+    public void DeleteTopic(Uuid topicId) => _steps.Enqueue(() => Send<DeleteTopicsResponse>(
+        RandomNode, new DeleteTopicsRequest { Topics = [new() { Name = null, TopicId = topicId }], TimeoutMs = 1_000 },
+        reply => Continue(reply?.Responses[0].ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId)));
+
+    /// <summary>Waits as a planned promotion does, once its source has no producers. Also ends if the topic fails.</summary>
     public void AwaitIdleSource()
     {
         var startUs = 0L;
         Await(() => (startUs = World.Clock.MonotonicUs) > 0);
-        AwaitLeaders(report => report is { Lag: 0, Error: "", OpenTransactions: [], SourceUnchangedMs: >= IdleMs, SourceAgeMs: >= 0 }
-            && report.SourceAgeMs <= Math.Min(((World.Clock.MonotonicUs - startUs) / 1000) - TransitMs, MaxSourceAgeMs));
+        AwaitLeaders(report => report.State == (sbyte)MirrorState.Failed
+            || (report is { Lag: 0, Error: "", OpenTransactions: [], SourceUnchangedMs: >= IdleMs, SourceAgeMs: >= 0 }
+                && report.SourceAgeMs <= Math.Min(((World.Clock.MonotonicUs - startUs) / 1000) - TransitMs, MaxSourceAgeMs)));
     }
 
     /// <inheritdoc/>

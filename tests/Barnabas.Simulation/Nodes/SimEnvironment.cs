@@ -27,6 +27,9 @@ internal sealed record SimEnvironment
 
     public required BrokerConfig Config { get; init; }
 
+    /// <summary>The host's memory, which limits how many cold reads enter the page cache.</summary>
+    public long MemoryBytes { get; init; }
+
     /// <summary>A planted bug: whether the node writes its clean-shutdown file too early.</summary>
     public bool MarksCleanTooEarly { get; init; }
 

@@ -2,6 +2,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
@@ -10,6 +11,8 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
+using Barnabas.Simulation.Faults;
+
 namespace Barnabas.Simulation.Nodes;
 
 /// <summary>
@@ -44,6 +47,7 @@ internal sealed class SimNode
             Transport = environment.Wire,
             Threads = _threads,
             Randomness = environment.Randomness,
+            MemoryBytes = environment.MemoryBytes,
             Failed = _ => { },
             OpensController = environment.HasPeers,
             LogOverrides = environment.Shape with { Log = AdjustLogConfig, ManyLogs = environment.Randomness.Chance(0.5) ? 1 : 1000 },
@@ -93,9 +97,6 @@ internal sealed class SimNode
 
     /// <summary>The transaction coordinators. Available once the node is ready.</summary>
     public TransactionCoordinators Transactions => _core.Broker!.Coordinators.Transactions;
-
-    /// <summary>The client of the share coordinators. Available once the node is ready.</summary>
-    public Broker.Shares.ShareStateClient ShareState => _core.Broker!.Coordinators.ShareState;
 
     /// <summary>The producer ID allocator. Available once the node is ready.</summary>
     public ProducerIdAllocator ProducerIds => _core.Broker!.Coordinators.ProducerIds;
@@ -163,6 +164,15 @@ internal sealed class SimNode
 
     /// <summary>Stops waiting for clients during a shutdown, as the program does after a timeout.</summary>
     public void AbortConnections() => _core.Network.AbortConnections();
+
+    /// <summary>Frees the native memory of cold reads, as the operating system does when a process exits.</summary>
+    public void FreeColdBlocks()
+    {
+        if (_core.Broker is { } broker)
+        {
+            PrivateField<BrokerStage, ColdReads>.Get(broker).Blocks.Close();
+        }
+    }
 
     /// <summary>Called after every step. Starts tracking replicas as soon as the node has a replica table.</summary>
     public void TrackReplicas()

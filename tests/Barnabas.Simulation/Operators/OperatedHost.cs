@@ -2,6 +2,7 @@ using System.Net;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Raft;
+using Barnabas.Log.Directories;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
@@ -164,8 +165,10 @@ internal sealed class OperatedHost
             exit = e;
         }
 
-        Invariant.NodeHealthy.Require(
-            Node is not { HandlerErrors.Count: > 0 }, $"node {Id}: a handler failed: {Node?.HandlerErrors.FirstOrDefault()}");
+        // A forked history can give a topic's name to another topic, whose creation must then leave the existing directory alone.
+        var error = Node?.HandlerErrors.FirstOrDefault(
+            error => !_world.MayInstallForkedSnapshot || !error.Contains(nameof(PartitionNameException), StringComparison.Ordinal));
+        Invariant.NodeHealthy.Require(error is null, $"node {Id}: a handler failed: {error}");
         if (exit is not null)
         {
             _world.Log($"node {Id} exits: {exit.Message}");

@@ -20,6 +20,9 @@ internal sealed class SeedRange(string test, int percent, int quickSeeds = 200)
     /// <summary>The remaining seeds.</summary>
     public IEnumerable<ulong> Remaining => SingleSeed is not null ? [] : Seeds(quickSeeds, SeedCount);
 
+    /// <summary>Whether the environment selects fewer seeds than a full run has, so that no coverage can be required.</summary>
+    public static bool IsReduced => SingleSeed is not null || SeedCount < DefaultSeedCount;
+
     private static ulong? SingleSeed => ReadSetting("BARNABAS_SIM_SEED") is { } seed ? (ulong)seed : null;
 
     private static int SeedCount => (int)(ReadSetting("BARNABAS_SIM_SEEDS") ?? DefaultSeedCount);
@@ -50,10 +53,10 @@ internal sealed class SeedRange(string test, int percent, int quickSeeds = 200)
     public static void CheckCoverage(List<SeedResult> results, int minSteps, params string[] kinds)
     {
         Assert.All(results, result => Assert.True(result.Steps >= minSteps, $"seed {result.Seed}: only {result.Steps} steps"));
-        foreach (var kind in results.Count < 50 ? [] : kinds)
+        foreach (var kind in IsReduced ? [] : kinds)
         {
             var count = results.Sum(result => result.Faults.GetValueOrDefault(kind));
-            Assert.True(count >= results.Count / 10, $"{kind} occurred only {count} times in {results.Count} seeds");
+            Assert.True(count >= Math.Max(1, results.Count / 10), $"{kind} occurred only {count} times in {results.Count} seeds");
         }
     }
 

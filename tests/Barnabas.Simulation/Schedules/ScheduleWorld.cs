@@ -32,7 +32,7 @@ internal sealed class ScheduleWorld
         {
             ["barnabas.schedule.memory.bytes"] = $"{EntryBytes * (seed % 3) switch { 0 => 48, 1 => 96, _ => 100_000 }}",
             ["log.retention.check.interval.ms"] = "200",
-            ["transaction.max.timeout.ms"] = Format(ScheduleProducer.TimeoutMs),
+            ["transaction.max.timeout.ms"] = Format(ClusterProducer.TimeoutMs),
         })
         {
             Topics = [Schedule, Target, Checks],
@@ -167,27 +167,15 @@ internal sealed class ScheduleWorld
 
     private void CreateTopics()
     {
-        Create(Target, WholeClusterWorld.Partitions);
-        Create(Checks, 1 + Random.Next(WholeClusterWorld.Partitions));
-        Create(Schedule, WholeClusterWorld.Partitions,
+        Cluster.CreateTopic(Target, WholeClusterWorld.Partitions);
+        Cluster.CreateTopic(Checks, 1 + Random.Next(WholeClusterWorld.Partitions));
+        Cluster.CreateTopic(Schedule, WholeClusterWorld.Partitions,
             (ScheduleSettings.TargetKey, Target), (ScheduleSettings.CheckTopicKey, Checks),
             (ScheduleSettings.DelayKey, Format(Random.Next(3) * 700)), (ScheduleSettings.CheckAfterKey, Format(Settings.CheckAfterMs)),
             (ScheduleSettings.CheckIntervalKey, Format(Settings.CheckIntervalMs)),
             (ScheduleSettings.CheckAttemptsKey, Format(Settings.CheckAttempts)));
         Cluster.RunUntil(Cluster.AreInSync, "all nodes have the topics");
         ScheduleId = Cluster.Hosts[0].Node!.Image.Topics.Find(Schedule)!.Id;
-    }
-
-    private void Create(string name, int partitions, params (string Key, string Value)[] configs)
-    {
-        var request = new CreateTopicsRequest
-        {
-            TimeoutMs = 10_000,
-            Topics = [new() { Name = name, NumPartitions = partitions, ReplicationFactor = (short)Cluster.Size }],
-        };
-        request.Topics[0].Configs = [.. configs.Select(
-            config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })];
-        Cluster.SendAndWait<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
     }
 
     private static string Format(long value) => value.ToString(CultureInfo.InvariantCulture);

@@ -34,6 +34,9 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     /// <summary>Returns the duration of an operation in microseconds.</summary>
     public Func<string, int> GetLatencyUs { get; set; } = _ => 0;
 
+    /// <summary>Called with the path of every read that bypasses the page cache.</summary>
+    public Action<string> OnUncachedRead { get; set; } = _ => { };
+
     /// <summary>A planted bug: selects the paths whose syncs succeed without effect.</summary>
     public Func<string, bool> SkipsSync { get; set; } = _ => false;
 
@@ -53,6 +56,9 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
 
     /// <summary>Makes everything durable.</summary>
     public void SyncAll() => _root.SyncAll();
+
+    /// <summary>Evicts all files from the page cache.</summary>
+    public void EvictAll() => Evict(_root);
 
     /// <summary>Applies the writes that a planted bug delayed.</summary>
     public void FinishWrites()
@@ -277,6 +283,21 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     internal long NowMs => clock.WallMs;
 
     private static string[] SplitPath(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries);
+
+    private static void Evict(SimFolder folder)
+    {
+        foreach (var (_, entry) in folder.Entries)
+        {
+            if (entry is SimInode file)
+            {
+                file.Pages.Evict(file.Length);
+            }
+            else
+            {
+                Evict((SimFolder)entry);
+            }
+        }
+    }
 
     private SimEntry? Find(string path)
     {

@@ -12,7 +12,22 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     public long Length => inode.Length;
 
     /// <inheritdoc/>
-    public int Read(Span<byte> buffer, long position) => inode.Read(buffer, position);
+    public int Read(Span<byte> buffer, long position)
+    {
+        var count = inode.Read(buffer, position);
+        inode.Pages.Load(position, disk.IsInspected ? 0 : count);
+        return count;
+    }
+
+    /// <inheritdoc/>
+    public int ReadUncached(Span<byte> buffer, long position)
+    {
+        disk.OnUncachedRead(path);
+        return inode.Read(buffer, position);
+    }
+
+    /// <inheritdoc/>
+    public bool IsResident(long position, int length) => inode.Pages.IsResident(position, Math.Min(length, inode.Length - position));
 
     /// <inheritdoc/>
     public void Write(ReadOnlySpan<byte> bytes, long position)

@@ -25,6 +25,8 @@ internal sealed class SimInode : SimEntry
 
     public long ModifiedMs { get; set; }
 
+    public SimPageCache Pages { get; } = new();
+
     public int Read(Span<byte> buffer, long position)
     {
         var count = (int)Math.Clamp(_length - position, 0, buffer.Length);
@@ -34,6 +36,7 @@ internal sealed class SimInode : SimEntry
 
     public void Write(ReadOnlySpan<byte> bytes, long position, long number)
     {
+        Pages.Load(position, bytes.Length);
         _unsynced.Add(new Change(number, (int)position, bytes.ToArray()));
         Apply(ref _bytes, ref _length, _unsynced[^1], bytes.Length);
     }

@@ -2,6 +2,8 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Features;
+using Barnabas.Simulation.Features.Logs;
 
 namespace Barnabas.Simulation.Shares;
 
@@ -15,14 +17,20 @@ internal readonly record struct FetchOrigin(long TimeUs, Replica? Replica, int? 
 /// What the members of a share group have seen of one partition. A deposed leader that has not learned of its successor may still deliver
 /// records, so its deliveries are exempt; only its acknowledgements are fenced. Owned by the simulator's thread.
 /// </summary>
-internal sealed class ShareLedger(WholeClusterWorld world, int partition)
+/// <param name="world">The cluster.</param>
+/// <param name="partition">The partition of the main topic.</param>
+/// <param name="log">The partition's records.</param>
+/// <param name="origin">The same group's ledger in the cluster that this one mirrors, or null.</param>
+internal sealed class ShareLedger(WholeClusterWorld world, int partition, PartitionLedger log, ShareLedger? origin)
 {
     // A broker's clock may run 10% fast.
-    private const long SureLockUs = ShareWorld.LockMs * 850L;
+    private const long SureLockUs = ShareWorkload.LockMs * 850L;
 
     private readonly Dictionary<long, Entry> _entries = [];
 
     public int ConfirmedCount { get; private set; }
+
+    public PartitionLedger Log => log;
 
     public FetchOrigin Observe(int node)
     {
@@ -30,28 +38,30 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition)
         return new FetchOrigin(world.Clock.MonotonicUs, replica, replica?.State is { IsLeader: true } state ? state.LeaderEpoch : null);
     }
 
-    public void OnDelivered(ShareMember member, FetchOrigin origin, long offset, short deliveryCount)
+    public void OnDelivered(ShareMember member, FetchOrigin fetch, long offset, short deliveryCount, bool hasRecord)
     {
         var entry = _entries.TryGetValue(offset, out var known) ? known : _entries[offset] = new Entry();
         Invariant.NoDeliveryAfterAcknowledgement.Require(
-            entry.Confirmed is not { } confirmed || origin.TimeUs <= confirmed.TimeUs || origin.LeaderEpoch < confirmed.LeaderEpoch,
+            entry.Confirmed is not { } confirmed || fetch.TimeUs <= confirmed.TimeUs || fetch.LeaderEpoch < confirmed.LeaderEpoch,
             $"{member} receives offset {offset} of partition {partition}, whose acknowledgement was confirmed");
         Invariant.SingleHolder.Require(
-            deliveryCount <= ShareWorld.DeliveryLimit, $"offset {offset} of partition {partition} is delivered {deliveryCount} times");
+            deliveryCount <= ShareWorkload.DeliveryLimit, $"offset {offset} of partition {partition} is delivered {deliveryCount} times");
 
-        // The overlap is a violation only if the holder's session was still open, which the holder's next response shows.
-        if (entry.Holder is var (holder, held, receivedUs) && holder != member && origin.TimeUs > receivedUs
+        // The overlap is a violation only if the holder's session was still open, which the holder's next response shows. A
+        // move between log directories replaces the replica, and so ends its locks like a change of the leader.
+        if (entry.Holder is var (holder, held, receivedUs) && holder != member && fetch.TimeUs > receivedUs
             && world.Clock.MonotonicUs < held.TimeUs + SureLockUs && held is { LeaderEpoch: not null, Replica: { } replica }
-            && origin.Replica == replica && replica.State.LeaderEpoch == held.LeaderEpoch)
+            && fetch.Replica == replica && replica.Failure is null && replica.State.LeaderEpoch == held.LeaderEpoch)
         {
             holder.Overlap = $"{member} received offset {offset} of partition {partition} while {holder} held it";
         }
 
-        entry.Holder = (member, origin, world.Clock.MonotonicUs);
+        entry.Holder = (member, fetch, world.Clock.MonotonicUs);
+        entry.WasShown |= hasRecord;
         entry.HighestCount = Math.Max(entry.HighestCount, deliveryCount);
         if (deliveryCount > 1)
         {
-            world.Faults.Add(ShareWorld.Redelivery);
+            world.Faults.Add(ShareWorkload.Redelivery);
         }
     }
 
@@ -68,40 +78,46 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition)
     public void OnConfirmed(long offset)
     {
         ConfirmedCount++;
+        log.Used |= Feature.ShareGroups;
         _entries[offset].Confirmed ??= (world.Clock.MonotonicUs, world.GetReplicas(partition).Max(replica => replica.State.LeaderEpoch));
     }
 
     /// <summary>Verifies that each record of the log was finished for a reason, after the stored state says that all are.</summary>
-    /// <param name="log">The partition's batches.</param>
     /// <param name="isReadCommitted">Whether aborted records must be withheld.</param>
     /// <param name="letters">The values in the dead-letter topic, or null if the group has none.</param>
-    public void VerifyOutcomes(List<LoggedBatch> log, bool isReadCommitted, HashSet<string>? letters)
+    public void VerifyOutcomes(bool isReadCommitted, HashSet<string?>? letters)
     {
-        var transactions = new TransactionModel();
-        log.ForEach(transactions.Add);
-        foreach (var batch in log.Where(batch => !batch.IsControl))
+        foreach (var (offset, record, isCommitted) in log.Records)
         {
-            foreach (var (offset, value) in batch.Offsets.Zip(batch.Values))
+            var entry = _entries.GetValueOrDefault(offset);
+            if (isReadCommitted && isCommitted == false)
             {
-                var entry = _entries.GetValueOrDefault(offset);
-                if (isReadCommitted && transactions.IsAborted(batch))
-                {
-                    Invariant.TransactionAtomic.Require(
-                        entry is null, $"the aborted offset {offset} of partition {partition} was delivered");
-                    continue;
-                }
-
-                // The responses of the last deliveries before the limit may have been lost.
-                Invariant.EveryRecordFinished.Require(
-                    entry is { MayBeAccepted: true } or { MayBeRejected: true } or { HighestCount: >= ShareWorld.DeliveryLimit - 2 },
-                    $"offset {offset} of partition {partition} is finished after {entry?.HighestCount ?? 0} deliveries and no "
-                        + $"acknowledgement");
-                Invariant.DeadLetterWritten.Require(
-                    letters is null || entry!.MayBeAccepted || letters.Contains(value),
-                    $"offset {offset} of partition {partition} has no dead letter");
+                Invariant.TransactionAtomic.Require(entry?.WasShown != true, $"the aborted offset {offset} of {log} was delivered");
+                continue;
             }
+
+            Invariant.EveryRecordFinished.Require(
+                MayBeFinished(offset) || (offset < log.MirroredEnd && origin!.MayBeFinished(offset)),
+                $"offset {offset} of {log} is finished after {entry?.HighestCount ?? 0} deliveries and no acknowledgement");
+            Invariant.DeadLetterWritten.Require(
+                letters is null || log.MayBeGone(offset) || entry!.MayBeAccepted || letters.Contains(record.Value),
+                $"offset {offset} of {log} has no dead letter");
         }
     }
+
+    /// <summary>Verifies that a promoted group has repeated no record below the start offset that it had in the source.</summary>
+    public void VerifyContinuedAt(long startOffset)
+    {
+        // The source archives a record when its last lock expires, which can be after the promotion.
+        var repeated = _entries.Keys.Where(offset => offset < Math.Min(startOffset, log.MirroredEnd))
+            .TakeWhile(offset => origin!._entries.GetValueOrDefault(offset) is not { HighestCount: >= ShareWorkload.DeliveryLimit - 2 });
+        Invariant.PromotionComplete.Require(
+            !repeated.Any(), $"the share group was at {startOffset} in the source, but receives offset {repeated.First()} of {log}");
+    }
+
+    // The responses of the last deliveries before the limit may have been lost.
+    private bool MayBeFinished(long offset) => log.MayBeGone(offset) || _entries.GetValueOrDefault(offset)
+        is { MayBeAccepted: true } or { MayBeRejected: true } or { HighestCount: >= ShareWorkload.DeliveryLimit - 2 };
 
     /// <summary>The history of one offset. Owned by the ledger.</summary>
     private sealed class Entry
@@ -112,6 +128,9 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition)
         public (long TimeUs, int LeaderEpoch)? Confirmed { get; set; }
 
         public short HighestCount { get; set; }
+
+        /// <summary>Whether a response had the record. An acquired range can include offsets that compaction has emptied.</summary>
+        public bool WasShown { get; set; }
 
         public bool MayBeAccepted { get; set; }
 

@@ -11,14 +11,14 @@ namespace Barnabas.Simulation.Shares;
 /// A share consumer of one partition. It accepts most records, and releases, rejects, renews or abandons the others. After any error, it
 /// opens a new session under a new member ID, with any broker that believes to lead. Owned by its loop.
 /// </summary>
-internal sealed class ShareMember(ShareWorld shares, int number, int partition, Randomness random)
+internal sealed class ShareMember(ShareWorkload shares, int number, int partition, Randomness random)
     : ClusterClient(shares.Cluster, shares.Cluster.Connections, random)
 {
-    private readonly List<(long Offset, bool IsMarker)> _held = [];
+    private readonly List<(long Offset, bool IsGap)> _held = [];
     private int _node, _epoch, _sessions;
 
     /// <inheritdoc/>
-    public override bool IsDone => _held.Count == 0;
+    public override bool IsDone => _node == 0;
 
     /// <summary>Describes a delivery that overlapped with one of this member's locks, unless its session had ended by then.</summary>
     public string? Overlap { get; set; }
@@ -31,7 +31,12 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
     /// <inheritdoc/>
     protected override void SendNext()
     {
-        if (_node == 0)
+        if (!shares.IsConsuming)
+        {
+            EndSession();
+            Backoff();
+        }
+        else if (_node == 0)
         {
             var node = RandomNode;
             _node = Ledger.Observe(node).LeaderEpoch is null ? 0 : node;
@@ -52,8 +57,8 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
         var (origin, overlap) = (Ledger.Observe(_node), Overlap);
         var request = new ShareFetchRequest
         {
-            GroupId = ShareWorld.Group, MemberId = ToString(), ShareSessionEpoch = _epoch++, MaxWaitMs = _held.Count > 0 ? 0 : 300,
-            MinBytes = 1, MaxBytes = 50 + Random.Next(3_000), MaxRecords = 1 + Random.Next(20), BatchSize = 5,
+            GroupId = ShareWorkload.Group, MemberId = ToString(), ShareSessionEpoch = _epoch++, MaxWaitMs = _held.Count > 0 ? 0 : 300,
+            MinBytes = 1, MaxBytes = 50 + Random.Next(shares.MaxFetchBytes), MaxRecords = 1 + Random.Next(20), BatchSize = 5,
             ShareAcquireMode = (sbyte)Random.Next(2),
             Topics = [new() { TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition }] }],
         };
@@ -69,11 +74,12 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
                         $"{this} acquires {range.FirstOffset}-{range.LastOffset} of partition {partition}, delivery {range.DeliveryCount}");
                     for (var offset = range.FirstOffset; offset <= range.LastOffset; offset++)
                     {
-                        var batch = batches.Find(batch => batch.BaseOffset <= offset && offset <= batch.LastOffset);
-                        Invariant.EveryRecordFinished.Require(batch is not null, $"{this} acquires offset {offset} without its batch");
-                        Ledger.OnDelivered(this, origin, offset, range.DeliveryCount);
+                        var batch = batches.Find(batch => batch.Offsets.Contains(offset));
+                        Invariant.EveryRecordFinished.Require(
+                            batch is not null || Ledger.Log.MayBeGone(offset), $"{this} acquires offset {offset} without its record");
+                        Ledger.OnDelivered(this, origin, offset, range.DeliveryCount, hasRecord: batch is not null);
                         _held.RemoveAll(record => record.Offset == offset);
-                        _held.Add((offset, batch!.IsControl));
+                        _held.Add((offset, batch?.IsControl != false));
                     }
                 }
             }
@@ -85,7 +91,7 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
     private void Acknowledge()
     {
         var (overlap, isClosing) = (Overlap, Random.Chance(0.03));
-        var decisions = _held.OrderBy(record => record.Offset).Select(record => (record.Offset, Type: Decide(record.IsMarker))).ToList();
+        var decisions = _held.OrderBy(record => record.Offset).Select(record => (record.Offset, Type: Decide(record.IsGap))).ToList();
         foreach (var (offset, type) in decisions.Where(decision => decision.Type != AcknowledgeType.Renew || isClosing))
         {
             Ledger.OnGivenUp(this, offset, type);
@@ -99,7 +105,7 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
         });
         var request = new ShareAcknowledgeRequest
         {
-            GroupId = ShareWorld.Group, MemberId = ToString(), ShareSessionEpoch = isClosing ? -1 : _epoch++, IsRenewAck = true,
+            GroupId = ShareWorkload.Group, MemberId = ToString(), ShareSessionEpoch = isClosing ? -1 : _epoch++, IsRenewAck = true,
             Topics = [new()
             {
                 TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition, AcknowledgementBatches = batches }],
@@ -124,8 +130,8 @@ internal sealed class ShareMember(ShareWorld shares, int number, int partition, 
     }
 
     // Null leaves the record to its lock timeout.
-    private AcknowledgeType? Decide(bool isMarker) =>
-        isMarker ? AcknowledgeType.Gap : !World.IsWriting ? AcknowledgeType.Accept : Random.Next(100) switch
+    private AcknowledgeType? Decide(bool isGap) =>
+        isGap ? AcknowledgeType.Gap : !World.IsWriting ? AcknowledgeType.Accept : Random.Next(100) switch
     {
         < 75 => AcknowledgeType.Accept,
         < 85 => AcknowledgeType.Release,

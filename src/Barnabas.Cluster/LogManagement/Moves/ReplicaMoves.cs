@@ -15,6 +15,9 @@ public sealed record ReplicaMovesDependencies
     /// <summary>Returns the current <c>replica.alter.log.dirs.io.max.bytes.per.second</c>.</summary>
     public Func<long> BytesPerSecond { get; init; } = () => long.MaxValue;
 
+    /// <summary>The bytes that one step copies. A replica goes offline for the rest of its move when no more than this remains.</summary>
+    public int ChunkBytes { get; init; } = LogCopy.DefaultChunkBytes;
+
     /// <summary>Reports a replica's new directory to the controller, and invokes the callback with the result. Thread-safe.</summary>
     public Action<ReplicaAssignment, Action<ErrorCode>> Assign { get; init; } = (_, done) => done(ErrorCode.None);
 
@@ -35,7 +38,6 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 {
     private const int RetryUs = 500_000;
     private const int MaxPauseUs = 100_000;
-    private const int FinalCopyBytes = 1 << 20;
 
     private readonly List<ReplicaMove> _moves = [];
     private double _debtBytes;
@@ -113,7 +115,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             // The view is outdated, or the source log ends with offsets that no batch covers, so that the copy must wait for an append.
             Schedule(RetryUs, () => Step(move));
         }
-        else if (view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > FinalCopyBytes)
+        else if (view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > dependencies.ChunkBytes)
         {
             Schedule(0, () => Step(move));
         }
@@ -243,7 +245,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             ? move.To.Files.OpenFuture(leftover, config, nowMs)
             : move.To.Files.CreateFuture(
                 move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, source.LogStartOffset, nowMs);
-        var copy = move.Copy = new LogCopy(opened.Log, source);
+        var copy = move.Copy = new LogCopy(opened.Log, source, dependencies.ChunkBytes);
         if (move.Leftover is not null && !copy.Reconcile(source))
         {
             copy.Log.TruncateFully(source.LogStartOffset, nowMs);

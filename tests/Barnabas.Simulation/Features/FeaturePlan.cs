@@ -1,0 +1,98 @@
+using Barnabas.Base.Seams;
+using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Mirroring;
+using Barnabas.Simulation.Nodes;
+using Barnabas.Simulation.Shares;
+
+namespace Barnabas.Simulation.Features;
+
+/// <summary>
+/// The features and the settings of one run. Each run omits some features, because one feature can suppress the states in which the faults
+/// of another one show. Immutable.
+/// </summary>
+internal sealed record FeaturePlan
+{
+    /// <summary>The schedule topic. Its target is <see cref="WholeClusterWorld.Topic"/>, which has all other features.</summary>
+    public const string Schedule = "later";
+
+    /// <summary>A duration that exceeds all clock jumps of a run together.</summary>
+    public const string ForeverMs = "2147483647";
+
+    private const int ScheduleEntryBytes = 96;
+
+    /// <summary>Draws a plan.</summary>
+    public FeaturePlan(ulong seed)
+    {
+        var random = new Randomness(seed ^ 0xFEA7_0000_0000_0001UL);
+        T Pick<T>(params T[] values) => values[random.Next(values.Length)];
+
+        Seed = seed;
+        Features = Enum.GetValues<Feature>().Where(feature => random.Chance(feature == Feature.Mirror ? 0.45 : 0.6))
+            .Aggregate((all, feature) => all | feature) & ~(Feature.ScheduleTarget | Feature.Promotion);
+        Features &= Has(Feature.Mirror) ? Features : ~Feature.Failback;
+        IsForced = random.Chance(0.4);
+        Kind = Pick(ClusterKind.Combined, ClusterKind.Combined, ClusterKind.Combined, ClusterKind.DedicatedControllers);
+        Shape = new HostShape
+        {
+            SegmentBytes = Pick(2_000, 3_000, 20_000, 200_000),
+            MoveChunkBytes = Pick(1, 1, 1_000, 64 << 10),
+            MemoryBytes = Pick(1L << 20, 1L << 30),
+            Directories = Has(Feature.DirectoryMoves) ? [SimEnvironment.DataPath, "/sim/more"] : [SimEnvironment.DataPath],
+        };
+        KeyCount = Pick(3, 20, 200);
+        RetentionBytes = MaxValueBytes * Pick(10, 30, 80);
+        Settings = new Dictionary<string, string>(ShareWorkload.Settings)
+        {
+            ["barnabas.log.journal"] = Has(Feature.Journal) ? "on" : "off",
+            ["barnabas.log.journal.cache.bytes"] = $"{Pick(SimJournal.CacheBytes, 1 << 20)}",
+            ["barnabas.log.journal.checkpoint.ms"] = $"{Pick(SimJournal.CheckpointMs, 2_000, 30_000)}",
+            ["barnabas.flush.on.ack"] = Pick("false", "false", "false", "true"),
+            ["barnabas.schedule.memory.bytes"] = $"{ScheduleEntryBytes * Pick(48, 96, 100_000)}",
+            ["replica.alter.log.dirs.io.max.bytes.per.second"] = $"{MaxValueBytes * Pick(10L, 30, 100, 1_000_000)}",
+            ["replica.fetch.max.bytes"] = $"{Pick(MaxValueBytes * 4, 1 << 20)}",
+            ["log.retention.check.interval.ms"] = $"{Pick(200, 1_000, 5_000)}",
+            ["log.retention.ms"] = "-1",
+            ["log.cleaner.min.cleanable.ratio"] = Pick("0.01", "0.5"),
+            ["log.message.timestamp.after.max.ms"] = ForeverMs,
+            ["producer.id.expiration.ms"] = ForeverMs,
+            ["transaction.max.timeout.ms"] = $"{ClusterProducer.TimeoutMs}",
+            ["default.replication.factor"] = "3",
+        };
+    }
+
+    public ulong Seed { get; }
+
+    public Feature Features { get; init; }
+
+    /// <summary>Whether the promotion happens while the source's producers write.</summary>
+    public bool IsForced { get; }
+
+    public ClusterKind Kind { get; }
+
+    public HostShape Shape { get; }
+
+    /// <summary>The number of distinct keys.</summary>
+    public int KeyCount { get; }
+
+    public int RetentionBytes { get; }
+
+    /// <summary>The largest value. Runs with large segments need large values to fill them.</summary>
+    public int MaxValueBytes => Math.Max(100, Shape.SegmentBytes / 80);
+
+    /// <summary>The settings of every broker.</summary>
+    public IReadOnlyDictionary<string, string> Settings { get; }
+
+    /// <summary>The bug to plant in the share groups.</summary>
+    public ShareBug ShareBug { get; init; }
+
+    /// <summary>The bug to plant in the mirror.</summary>
+    public MirrorBug MirrorBug { get; init; }
+
+    /// <summary>The topics of the workload, in the order of a planned promotion.</summary>
+    public string[] Topics => Has(Feature.ScheduleTopic) ? [Schedule, WholeClusterWorld.Topic] : [WholeClusterWorld.Topic];
+
+    public bool Has(Feature feature) => Features.HasFlag(feature);
+
+    /// <inheritdoc/>
+    public override string ToString() => $"{Features}; {Kind}, segments of {Shape.SegmentBytes} bytes{(IsForced ? ", forced" : "")}";
+}
