@@ -1,6 +1,7 @@
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Broker;
+using Barnabas.Broker.Faults;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Schedules;
 using Barnabas.Client.Tests.Support;
@@ -131,9 +132,11 @@ public sealed class ScheduleListingTests
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
         await using var admin = new Admin(new AdminOptions { BootstrapServers = cluster.BootstrapServers });
-        await admin.Topics.CreateAsync(
-            new NewTopic(Target, 1, 3) { Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "3" } });
-        await admin.Schedules.CreateAsync(new(Topic, Target));
+        await admin.Topics.CreateAsync(new NewTopic(Target) { ReplicaAssignment = [[3]] });
+        await admin.Topics.CreateAsync(new NewTopic(Topic)
+        {
+            ReplicaAssignment = [[1, 2, 3]], Configs = new Dictionary<string, string> { ["barnabas.schedule.target"] = Target },
+        });
         await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = cluster.BootstrapServers });
         var values = await FillAsync(producer);
         var partition = (await admin.Topics.DescribeAsync(Topic)).Partitions[0];
@@ -148,7 +151,8 @@ public sealed class ScheduleListingTests
 
         Assert.Equal(values, listed);
 
-        // The target lacks a replica, so the release that follows the record in the log stays open.
+        // The target's responses are lost, so the release that follows the record in the log stays open.
+        cluster.GetFaults(3).Add("Produce", new RequestFault { LosesResponse = true }, int.MaxValue);
         var (offset, end) = ((await producer.SendAsync(Create("due", "v", null))).Offset, 0L);
         await Polling.Until(() => end > offset + 1, async Task () => end = (await admin.Topics.GetEndOffsetsAsync([First]))[First]);
         var open = Assert.Single(await admin.Schedules.ListRecordsAsync(Topic, new() { Name = "due" }).ToListAsync());
