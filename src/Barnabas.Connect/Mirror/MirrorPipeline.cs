@@ -99,7 +99,13 @@ internal sealed class MirrorPipeline : IConnector
             Update(status => status with { GroupsSyncedMs = stored.ReadStatus()?.GroupsSyncedMs });
             try
             {
-                await using var session = new MirrorSession(this, writer, stored, rejections);
+                await using var session = new MirrorSession(this, writer, stored, rejections)
+                {
+                    IsCompactedAsync = async topic =>
+                        await TopicLookup.FindAsync(source, topic.Name, cancellationToken).At(ClusterCalls.Source) is { IsCompacted: true }
+                        && await TopicLookup.FindAsync(admin, topic.Target, cancellationToken).At(ClusterCalls.Target)
+                            is { IsCompacted: true },
+                };
                 await session.RunAsync(
                     [
                         new TopicDiscovery(this, session, source, admin, state, stored.ReadIdentity()).RunAsync,

@@ -201,6 +201,12 @@ public sealed class FailureTests
         Assert.True(await rig.West.ReadTextAsync("large") == $"before {large} after");
         Assert.Equal(("future past", "keyed"), (await rig.West.ReadTextAsync("times"), await rig.West.ReadTextAsync("users")));
         await mirror.Until(_ => mirror.Find("users")?.Note == "left out 1 record without a key, as compaction would");
+
+        await rig.East.ConfigureAsync("users", "cleanup.policy", "delete");
+        await rig.West.ConfigureAsync("users", "cleanup.policy", "delete");
+        await rig.East.SendAsync(new("users", null, "valid"), new("users", "k", "last"));
+        await mirror.Until(status => status.Totals.Records >= 8 || status.Topics.Any(topic => topic.Note?.Contains("left out 2") == true));
+        Assert.Equal("keyed valid last", await rig.West.ReadTextAsync("users"));
     }
 
     [Fact]

@@ -49,6 +49,9 @@ internal sealed class MirrorSession : IAsyncDisposable
     /// <summary>Set when a topic has stopped for a reason that only a new look at the source can explain.</summary>
     public Signal NeedsDiscovery { get; } = new();
 
+    /// <summary>Reads whether a topic is compacted in both clusters at this moment.</summary>
+    public required Func<CopiedTopic, Task<bool>> IsCompactedAsync { get; init; }
+
     /// <summary>For use on the loop.</summary>
     public MirrorCommitter Committer { get; }
 
@@ -271,6 +274,12 @@ internal sealed class MirrorSession : IAsyncDisposable
             await _copier.CopyAsync(partition, fetched.Batches);
             if (topic.KeylessCount > keylessBefore)
             {
+                // The route has the policies of its start. A new session copies the records if either policy has changed since.
+                if (!await IsCompactedAsync(topic))
+                {
+                    throw new TargetTopicException(topic.Name, rejection: null);
+                }
+
                 _pipeline.Log.Warning($"The compacted topic {topic.Name} has records without a key before offset {partition.Offset} of "
                     + $"partition {partition.Index}. They are left out, as compaction would remove them.");
             }

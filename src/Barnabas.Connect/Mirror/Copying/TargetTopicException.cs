@@ -9,7 +9,7 @@ internal sealed record Rejection(string Reason, long? RetryAtMs);
 /// Ends a session because of one target topic. The open transaction is aborted, and the other topics continue in a new session.
 /// </summary>
 /// <param name="topic">The name of the topic at the source.</param>
-/// <param name="rejection">The reason to stop the topic, or null if the topic was deleted and starts again.</param>
+/// <param name="rejection">The reason to stop the topic, or null if it starts again, as after its deletion.</param>
 internal sealed class TargetTopicException(string topic, Rejection? rejection) : Exception(rejection?.Reason)
 {
     public string Topic => topic;
