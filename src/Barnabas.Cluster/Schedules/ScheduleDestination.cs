@@ -8,6 +8,9 @@ namespace Barnabas.Cluster.Schedules;
 /// <summary>A target or check topic, as of one metadata image. Immutable.</summary>
 public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
 {
+    /// <summary>Whether more than one schedule topic releases records to this topic.</summary>
+    public bool IsShared { get; init; }
+
     internal CompressionType Compression => Config.StoredCompression ?? CompressionType.None;
 
     /// <summary>Returns whether a partition has enough in-sync replicas to accept a release.</summary>

@@ -54,7 +54,8 @@ internal sealed class SourceReleases(ScheduleLeader leader)
     // Returns the earliest due time of the records that the source may have released, or null if there are none.
     private long? FindFirstDueMs(ScheduleRelease release, ScheduleDestination destination)
     {
-        if (release.Identity.IsCheck || destination.Config.Mirror is not { PromotedMs: var promotedMs })
+        // A released record does not name its schedule topic, so a match in a shared target could be another record.
+        if (release.Identity.IsCheck || destination.IsShared || destination.Config.Mirror is not { PromotedMs: var promotedMs })
         {
             return null;
         }

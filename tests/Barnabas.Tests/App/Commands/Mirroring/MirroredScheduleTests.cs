@@ -79,6 +79,31 @@ public sealed class MirroredScheduleTests : MirroredClusters
     }
 
     [Fact]
+    public async Task Release_of_another_schedule_topic_does_not_hide_a_waiting_record()
+    {
+        await CreateScheduleAsync();
+        await East.AssertAsync("schedule create other --target orders");
+        await using var producer = East.CreateProducer();
+        await using var undecided =
+            new Producer<string?, string>(new ProducerOptions { BootstrapServers = East.Address, TransactionalId = "undecided" });
+        await using var transaction = await undecided.BeginTransactionAsync();
+
+        // Both records get offset 1 and the same due time. The open transaction keeps the source from releasing the second.
+        ProduceRecord<string?, string> cancel = new("other", "second", "") { Partition = 0, Action = RecordAction.Cancel };
+        await undecided.SendAsync(cancel);
+        await producer.SendAsync(cancel with { Topic = Later });
+        var dueAt = DateTimeOffset.UtcNow.AddSeconds(2);
+        ProduceRecord<string?, string> first = new(Later, "first", "first") { Partition = 0, DeliverAt = dueAt };
+        await producer.SendAsync(first);
+        await producer.SendAsync(first with { Topic = "other", Key = "second", Value = "second" });
+        await MirrorAsync(".*");
+        await West.WaitForValuesAsync("orders", "a b first");
+
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.WaitForValuesAsync("orders", "a b first second");
+    }
+
+    [Fact]
     public async Task Switch_of_a_target_without_its_schedule_topic_is_rejected()
     {
         await CreateScheduleAsync();
