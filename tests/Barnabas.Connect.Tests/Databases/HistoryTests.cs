@@ -33,6 +33,19 @@ public sealed class HistoryTests
         await capture.AssertReplayAsync("t", "id", "v");
     }
 
+    [Fact]
+    public async Task Resumed_capture_does_not_start_if_the_binlog_omits_a_selected_database()
+    {
+        using var server = new MySqlServer(MySqlFlavor.MariaDb, "--binlog-ignore-db=ignored");
+        server.Query("CREATE DATABASE ignored; USE ignored; CREATE TABLE t (id int PRIMARY KEY)");
+        await using var capture = await LiveCapture.CreateAsync(server, Table);
+        await capture.StartAsync();
+        await capture.StopAsync();
+
+        capture.Select(@"@\..*,ignored\..*");
+        Assert.Contains("binlog_ignore_db", await capture.FailAsync());
+    }
+
     [Theory]
     [InlineData(MySqlFlavor.MariaDb)]
     [InlineData(MySqlFlavor.MySql)]

@@ -41,7 +41,6 @@ internal static class TableChecks
         string[] databases = [.. tables.Select(table => table.Schema).Distinct()];
         Finding[] findings =
         [
-            .. CheckBinlogFilters(grants, databases),
             .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
             .. tables.SelectMany(table => Catalog.Describe(session, table) switch
             {
@@ -52,7 +51,9 @@ internal static class TableChecks
                 _ => [grants.CreateFinding(settings.TakesSnapshots, "SELECT", Catalog.Quote(table))],
             }),
         ];
-        return findings.Select(finding => finding with { IsTolerable = true });
+
+        // A filter hides changes without any sign, so not even a capture that has run before may continue.
+        return CheckBinlogFilters(grants, databases).Concat(findings.Select(finding => finding with { IsTolerable = true }));
     }
 
     private static IEnumerable<Finding> CheckBinlogFilters(GrantChecks grants, string[] databases) =>
