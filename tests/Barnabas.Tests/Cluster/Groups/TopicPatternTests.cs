@@ -16,6 +16,8 @@ public sealed class TopicPatternTests
     [InlineData("a)", "regexp/syntax: internal error")]
     [InlineData("a{1,2000}", "invalid repeat count")]
     [InlineData("x{1001}", "invalid repeat count")]
+    [InlineData("(?:(?:||||||||||){1000}){99}", "invalid repeat count")]
+    [InlineData("(?:(?:a*(?)*(?)*(?)*){1000}){49}", "invalid repeat count")]
     [InlineData("a{3,2}", "invalid repeat count")]
     [InlineData("(?=a)", "invalid or unsupported Perl syntax")]
     [InlineData("(?>a)", "invalid or unsupported Perl syntax")]

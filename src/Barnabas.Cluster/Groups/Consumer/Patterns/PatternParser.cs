@@ -53,6 +53,7 @@ internal sealed class PatternParser
             {
                 choices.Add(new PatternNode.Sequence(parts.ToImmutable()));
                 parts.Clear();
+                size = Limited(size + 1);
             }
             else if (_reader.TakeRepetition(MaxRepeat) is { } repetition)
             {
@@ -60,7 +61,10 @@ internal sealed class PatternParser
                 EndOperator(parts.Count > 0);
                 CountStackedRepetition(parts[^1]);
                 parts[^1] = new PatternNode.Repeat(parts[^1], repetition.Min, repetition.Max);
-                var repeatedSize = Limited(lastSize * Math.Max(1, repetition.Max ?? repetition.Min));
+
+                // An exact count adds no branch, and any other operator adds at least one.
+                var branches = repetition.Max == repetition.Min ? 0 : 1;
+                var repeatedSize = Limited((lastSize * Math.Max(1, repetition.Max ?? repetition.Min)) + branches);
                 size = Limited(size - lastSize + repeatedSize);
                 lastSize = repeatedSize;
             }
