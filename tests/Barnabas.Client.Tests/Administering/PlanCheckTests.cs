@@ -35,6 +35,7 @@ public sealed class PlanCheckTests
         Assert.All(
             [Planner.Rebalance(false), Planner.Drain([1]), Planner.Reassign([Orders], null, 3), Assign(2, 3)],
             plan => AssertProblem("broker 2 is down", plan));
+        AssertProblem("broker 2 is down", Planner.Reassign([Orders], null, factor: 2));
         Assert.Empty(Planner.Drain([2]).Problems);
         Assert.Empty(Assign(1, 3).Problems);
     }

@@ -52,7 +52,8 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
         var selected = partitions.ToHashSet();
 
         // A lower factor needs no new replica, so it drops those on brokers that are down instead of waiting for them.
-        var isLowering = partitions.All(partition => cluster.GetTargetReplicas(partition).Count >= factor);
+        var counts = partitions.Select(partition => cluster.GetTargetReplicas(partition).Count).ToList();
+        var isLowering = counts.TrueForAll(count => count >= factor) && counts.Exists(count => count > factor);
         IReadOnlyList<int> all = isLowering ? [.. cluster.LiveBrokers.Order()] : cluster.BrokerIds;
         return Place(
             partitions, brokers ?? all, factor, brokers is null ? BalanceGoal.RequiredMoves : BalanceGoal.EvenCounts,
