@@ -20,6 +20,14 @@ public sealed class RollingUpgradeTests
         ["min.insync.replicas"] = "2",
     };
 
+    [ProgramFact]
+    public void Doctor_finds_no_problem_in_a_healthy_node_of_the_last_release()
+    {
+        using var broker = BrokerProcess.Start(BrokerKind.Barnabas, program: ReleasedProgram.Path);
+        var result = Command.Run(Checkout.Program, ["doctor", "--brokers", broker.Bootstrap]);
+        Assert.True(result.ExitCode == 0, result.Text);
+    }
+
     /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another executable.</summary>
     [ProgramFact(Api.CreateTopics)]
     public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()

@@ -26,7 +26,7 @@ internal static class FailureDiagnosis
         [
             .. responses.SelectMany(broker => broker.Value.Failures.Select(failure => Describe(broker.Key, failure))),
 
-            // Apache Kafka keeps no such list.
+            // Apache Kafka and earlier versions keep no such list.
             .. coverage.Missing.Where(broker => broker.Reason != UnknownReason.NotSupported)
                 .Select(broker => Finding.Unknown(About, $"broker {broker.NodeId} has not reported its failures: {broker.Message}")),
         ];

@@ -199,7 +199,9 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         }
         catch (BarnabasException error)
         {
-            return (null, new MissingNode(id, Coverage.GetReason(error.Error), error.Message));
+            // An earlier version rejects a kind of statistics that it does not know.
+            var isUnknownKind = error.Error == ErrorCode.InvalidRequest && request.Kind == (sbyte)StatisticsKind.Failures;
+            return (null, new MissingNode(id, isUnknownKind ? UnknownReason.NotSupported : Coverage.GetReason(error.Error), error.Message));
         }
     }
 }
