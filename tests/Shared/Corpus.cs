@@ -14,15 +14,21 @@ public static class Corpus
     /// <summary>Appears in the name of every archive whose data directory has a folder per node.</summary>
     public const string ClusterNameMarker = "-nodes";
 
+    /// <summary>Appears in the name of every archive with two clusters, which have the state of schedules, mirrors and captures.</summary>
+    public const string FeatureNameMarker = "-features";
+
     private const string Suffix = ".tar.br", Data = "data", DumpFile = "picture.txt";
 
     private static string Folder => Checkout.At("tests/Corpus");
 
     /// <summary>The sorted names of the single-node archives.</summary>
-    public static IEnumerable<string> Names => AllNames.Except(ClusterNames);
+    public static IEnumerable<string> Names => AllNames.Except(ClusterNames).Except(FeatureNames);
 
     /// <summary>The sorted names of the cluster archives.</summary>
     public static IEnumerable<string> ClusterNames => AllNames.Where(name => name.Contains(ClusterNameMarker, StringComparison.Ordinal));
+
+    /// <summary>The sorted names of the archives with two clusters.</summary>
+    public static IEnumerable<string> FeatureNames => AllNames.Where(name => name.Contains(FeatureNameMarker, StringComparison.Ordinal));
 
     private static IEnumerable<string> AllNames => Directory.EnumerateFiles(Folder, "*" + Suffix)
         .Select(path => Path.GetFileName(path)[..^Suffix.Length]).Order(StringComparer.Ordinal);

@@ -84,7 +84,7 @@ public enum Need
     /// <summary>The systemd-analyze command and libseccomp, to build the system call filter of a systemd unit.</summary>
     SystemCallFilter,
 
-    /// <summary>The git history, back to the last release.</summary>
+    /// <summary>The git history, back to the releases that tests run.</summary>
     ReleaseHistory,
 
     /// <summary>The PostgreSQL server and psql. See <see cref="PostgreSqlServer"/>.</summary>
@@ -104,12 +104,15 @@ public enum Need
 public static class Needs
 {
     /// <summary>The last release, from which clusters must upgrade.</summary>
-    public const string ReleasedCommit = "1210598";
+    public const string ReleasedCommit = "1b6ff491";
+
+    /// <summary>The last release without the shared journal.</summary>
+    public const string CommitBeforeJournal = "1210598";
 
     private const string DebianModules = "/usr/lib/python3/dist-packages";
     private static readonly Lazy<bool> CanOverlay = new(TryOverlay);
     private static readonly Lazy<bool> HasReleaseHistory =
-        new(() => IsOnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{ReleasedCommit}^{{commit}}"));
+        new(() => IsOnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{CommitBeforeJournal}^{{commit}}"));
 
     /// <summary>
     /// Returns the reason to skip a test, or null if all its needs are met. With BARNABAS_REQUIRE_CLIENTS=1, an installable client counts
@@ -208,7 +211,7 @@ public static class Needs
         Need.DpkgQuery => "runs on Debian and its derivatives only",
         Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
         Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
-        Need.ReleaseHistory => $"needs the git history back to the released commit {ReleasedCommit}: git fetch --unshallow",
+        Need.ReleaseHistory => $"needs the git history back to the released commit {CommitBeforeJournal}: git fetch --unshallow",
         Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
         Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
         Need.MySql => "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test",

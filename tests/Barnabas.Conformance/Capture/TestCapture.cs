@@ -23,11 +23,12 @@ internal sealed class TestCapture(BrokerProcess broker, params string[] settings
         return path;
     }
 
-    public CaptureInstance Start()
+    /// <summary>Starts an instance, by default of the built program.</summary>
+    public CaptureInstance Start(string? program = null)
     {
         var port = Ports.Take();
-        _instances.Add(
-            new CaptureInstance(ChildProcess.Start(Checkout.Program, ["capture", "run", WriteFile($"http.listen={port}")]), port));
+        var process = ChildProcess.Start(program ?? Checkout.Program, ["capture", "run", WriteFile($"http.listen={port}")]);
+        _instances.Add(new CaptureInstance(process, port));
         return _instances[^1];
     }
 

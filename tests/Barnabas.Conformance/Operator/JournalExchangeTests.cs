@@ -15,9 +15,9 @@ public sealed class JournalExchangeTests
         Exchange((folder, port) => BrokerProcess.Start(BrokerKind.Kafka, HistorySettings.BrokerSettings, folder, port));
 
     [BrokerFact(Need.Program, Need.ReleaseHistory, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
-    public void Last_release_refuses_a_journal_and_serves_the_replayed_directory() => Exchange(
-        (folder, port) =>
-            BrokerProcess.Start(BrokerKind.Barnabas, HistorySettings.BrokerSettings, folder, port, program: ReleasedProgram.Path));
+    public void Earlier_release_refuses_a_journal_and_serves_the_replayed_directory() => Exchange(
+        (folder, port) => BrokerProcess.Start(
+            BrokerKind.Barnabas, HistorySettings.BrokerSettings, folder, port, program: ReleasedProgram.PathBeforeJournal));
 
     [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
     [ConfigKey("barnabas.log.journal"), ConfigKey("barnabas.log.journal.checkpoint.ms")]
