@@ -139,7 +139,7 @@ public sealed class DiskFullTests
         File.Delete(disk.At("logs/barnabas-journal.reserve"));
         disk.Fill(0);
         Assert.Equal(1, broker.Terminate());
-        Assert.Contains($"barnabas log replay {disk.At("logs")}", broker.Process.Output);
+        Assert.Contains($"barnabas log replay {disk.At("logs")}", broker.Process.Errors);
         disk.DeleteFiller();
         broker.Start();
         partition.Reconnect();

@@ -156,7 +156,7 @@ public sealed class ContainmentTests : IAsyncLifetime
 
     private static void Throw(string path, Exception exception)
     {
-        if (path.Contains("t-0", StringComparison.Ordinal))
+        if (path.Contains("/data/t-0", StringComparison.Ordinal))
         {
             throw exception;
         }
