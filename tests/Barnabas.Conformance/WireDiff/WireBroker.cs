@@ -19,7 +19,15 @@ internal sealed class WireBroker : IDisposable
     {
         // Retention is disabled because the requests have old timestamps, and each broker would delete their records at a different time.
         Broker = BrokerProcess.Start(
-            kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
+            kind,
+            new Dictionary<string, string>
+            {
+                ["group.min.session.timeout.ms"] = "1000",
+                ["log.retention.ms"] = "-1",
+
+                // With the default of one second, a member's epoch would depend on the time between two requests.
+                ["group.consumer.assignment.interval.ms"] = "15000",
+            });
         SendRequests("setup.jsonl");
         Polling.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
         using (var connection = new MessageConnection(Broker.Port))

@@ -122,7 +122,7 @@ public sealed class ContainmentTests : IAsyncLifetime
     public async Task Exception_in_a_background_request_closes_only_its_connection()
     {
         _disk.Before = (call, _) => Throw(call == "space" && Thread.CurrentThread.Name!.StartsWith("background", StringComparison.Ordinal)
-            ? "t-0" : "", new InvalidOperationException("bug"));
+            ? FirstSegment : "", new InvalidOperationException("bug"));
         using var client = _node.Connect();
         client.SendMessage(new DescribeLogDirsRequest(), 4);
         Assert.Null(client.Receive());
