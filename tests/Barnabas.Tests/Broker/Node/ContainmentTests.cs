@@ -87,7 +87,9 @@ public sealed class ContainmentTests : IAsyncLifetime
     [Fact]
     public async Task Exception_in_an_append_takes_the_replica_offline_until_a_restart_recovers_it()
     {
-        _disk.Before = (_, path) => Throw(path, new InvalidOperationException("bug"));
+        // The flush of an earlier segment may still be running.
+        _disk.Before = (call, path) => Throw(
+            call == "write" && path.EndsWith(".log", StringComparison.Ordinal) ? path : "", new InvalidOperationException("bug"));
         Assert.Equal(ErrorCode.KafkaStorageError, Produce(0));
         _disk.Before = null;
         await Polling.Until(() => FindLeader() == -1, () => Task.Delay(10));
