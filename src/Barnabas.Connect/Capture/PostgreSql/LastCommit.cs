@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Barnabas.Connect.Capture.PostgreSql;
 
-/// <summary>The last transaction of the stream before a position. No other transaction lies between the two. Immutable.</summary>
+/// <summary>The last transaction of the stream before a position. No other transaction is between the two. Immutable.</summary>
 /// <param name="Lsn">The start of its commit record. Before the first transaction, it is the position at which the stream began.</param>
 /// <param name="Timestamp">The time of the commit as pgoutput sends it, or 0 before the first transaction.</param>
 /// <param name="Publication">The publication, which determines the transactions of the stream.</param>

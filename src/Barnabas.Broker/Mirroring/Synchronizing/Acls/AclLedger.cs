@@ -7,7 +7,7 @@ using Barnabas.Protocol.Mirroring;
 namespace Barnabas.Broker.Mirroring.Synchronizing.Acls;
 
 /// <summary>
-/// The local ACLs that are copies, as hashes in the mirror's keys <see cref="MirrorKeys.CopiedAcls"/>. It lets any synchronizer tell a
+/// The local ACLs that are copies, as hashes in the mirror's keys <see cref="MirrorKeys.CopiedAcls"/>. Any synchronizer can distinguish a
 /// revoked copy from an ACL of this cluster. Immutable.
 /// </summary>
 internal sealed class AclLedger
