@@ -2,6 +2,7 @@ using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
+using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Protocol.Mirroring;
@@ -45,7 +46,8 @@ internal static class MirrorPromoteCommand
 
             CreateTable(promotion.Select(status), status, parsed.GetValue(format))
                 .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
-            PrintNotes(promotion, before);
+            PrintNotes(promotion, before, status);
+            await PrintUnwritableAsync(admin, status, promotion.Select(status), token).ConfigureAwait(false);
             PrintEarlierPromotions(earlier);
             if (PlanOutput.Confirm(parsed, execute))
             {
@@ -85,10 +87,38 @@ internal static class MirrorPromoteCommand
         }
     }
 
-    // The status is the one before the promotion, because the brokers no longer report the groups of promoted topics.
-    private static void PrintNotes(MirrorPromotion promotion, MirrorStatus status)
+    private static async Task PrintUnwritableAsync(Admin admin, MirrorStatus status, List<MirrorTopic> topics, CancellationToken token)
     {
-        foreach (var line in status.GetLines().Where(line => line.State is MirrorStatusLine.Skipped or MirrorStatusLine.Remark))
+        if (!status.Definition.CopiesAcls)
+        {
+            return;
+        }
+
+        IReadOnlyList<Acl> acls;
+        try
+        {
+            acls = await admin.Acls.ListAsync(token).ConfigureAwait(false);
+        }
+        catch (BarnabasException)
+        {
+            // A note must not fail a promotion that has succeeded.
+            return;
+        }
+
+        if (topics.FindAll(topic => !acls.Any(acl => Grants.Allows(acl, AclOperation.Write, topic.Name))) is [_, ..] closed)
+        {
+            Console.Error.WriteLine($"Note: no ACL allows producers to write to {Wording.List(closed.Select(topic => topic.Name))} in this "
+                + "cluster. The mirror also copies the removal of an ACL, so add the missing ones with 'barnabas acl add'.");
+        }
+    }
+
+    // After the promotion, the brokers report only what its last synchronization could not do for the groups.
+    private static void PrintNotes(MirrorPromotion promotion, MirrorStatus before, MirrorStatus after)
+    {
+        var last = after.GetLines().FindAll(line => line.State == MirrorStatusLine.Remark);
+        var earlier = before.GetLines().Where(line => line.State == MirrorStatusLine.Skipped
+            || (line.State == MirrorStatusLine.Remark && !last.Exists(each => each.Note!.EndsWith(line.Note!, StringComparison.Ordinal))));
+        foreach (var line in earlier.Concat(last))
         {
             Console.Error.WriteLine(Terminal.Escape($"Note: {(line.Topic is null ? "" : $"topic {line.Topic}: ")}{line.Note}"));
         }
@@ -98,7 +128,7 @@ internal static class MirrorPromoteCommand
             Console.Error.WriteLine(
                 "This cluster lacks the last known lag, and all records that the source accepted after the last contact.");
             Console.Error.WriteLine("Groups may read records again, and a transaction may be aborted in only some of its partitions.");
-            if (promotion.IsSourceAlive(status))
+            if (promotion.IsSourceAlive(before))
             {
                 Console.Error.WriteLine("Note: the source still responds, and accepts records that this cluster will not receive. "
                     + "Stop its producers. A promotion without --force waits for their last records.");

@@ -20,6 +20,7 @@ internal sealed class MirrorSynchronizer
 
     private readonly TargetCluster _local;
     private readonly TopicSynchronizer _topics = new();
+    private readonly PromotionNotes _promotionNotes = new();
     private readonly LoopTimer _syncTimer, _transitionTimer;
     private GroupSynchronizer _groups;
     private MirrorConfig _config;
@@ -43,6 +44,7 @@ internal sealed class MirrorSynchronizer
     public void Update(MirrorConfig config, SourceCluster source, IReadOnlyList<MirrorTopic> topics)
     {
         (_config, _source) = (config, source);
+        _promotionNotes.RemoveOutdated(_local.Image);
         if (_transitionTimer.IsSet && topics.Any(IsInTransition))
         {
             _transitionTimer.Set(0);
@@ -68,7 +70,7 @@ internal sealed class MirrorSynchronizer
         Error = _transitionError ?? _lastSync.Error ?? "",
         SourceClusterId = _lastSync.SourceClusterId,
         SourceTopics = _lastSync.SourceTopics,
-        Notes = _lastSync.Notes,
+        Notes = [.. _lastSync.Notes, .. _promotionNotes.Texts.Select(text => new DescribeStatisticsResponse.Note { Text = text })],
     };
 
     public void Stop()
@@ -92,8 +94,10 @@ internal sealed class MirrorSynchronizer
             return;
         }
 
-        var (source, startUs) = (_source, _local.Loop.NowUs);
-        var context = new SyncContext(_local, source, _config, () => !_isStopped && !_config.IsPaused && _source == source);
+        // An operator turns off the ACLs before fencing the source's producers, and an earlier round must not copy that.
+        var (source, copiesAcls, startUs) = (_source, _config.CopiesAcls, _local.Loop.NowUs);
+        var context = new SyncContext(
+            _local, source, _config, () => !_isStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls);
         (_isSyncing, _isSyncDue) = (true, false);
         _topics.Run(context, (address, confirmed) => _groups.Run(context, confirmed, () =>
             AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))));
@@ -114,7 +118,7 @@ internal sealed class MirrorSynchronizer
     private void AdvanceStates()
     {
         var context = new SyncContext(_local, _source, _config, () => !_isStopped);
-        new TopicTransitions(context, _groups).Run(() =>
+        new TopicTransitions(context, _groups, _promotionNotes).Run(() =>
         {
             _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
             if (!_isStopped)

@@ -14,7 +14,7 @@ using Mirrored = DescribeStatisticsResponse.Mirrored;
 /// Moves a mirror's topics to their next states, based on the reports of their leaders: fails them, completes truncations, and takes the
 /// next step of promotions. Used once. Owned by the mirrors' loop.
 /// </summary>
-internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer groups)
+internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer groups, PromotionNotes notes)
 {
     /// <summary>How long a forced promotion waits for the source's group offsets.</summary>
     private const long ForcedSyncTimeoutMs = 3_000;
@@ -111,9 +111,26 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             timeout!.Cancel();
             var ready = _stopped.FindAll(stopped => error is null || stopped.Topic.Settings is { Reason: not null } or { IsForced: true });
             context.Result.AddError(ready.Count == _stopped.Count ? null : $"the promotion waits for the group offsets: {error}");
+            KeepNotes([.. ready.Select(stopped => stopped.Topic).Where(topic => topic.Settings.Reason is null)], sync.Result, error);
             SyncContext.ForEach(
                 ready, (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!, _ => next()), done);
         }
+    }
+
+    private void KeepNotes(List<MirrorTopic> topics, SyncResult result, string? error)
+    {
+        if (topics.Count == 0)
+        {
+            return;
+        }
+
+        var texts = result.Notes.Select(note => note.Text)
+            .Concat(error is null ? [] : [$"the group offsets were not all synchronized: {error}"])
+            .Select(text => $"at the promotion, {text}").ToList();
+        topics.ForEach(topic => notes.Set(topic.Name, texts));
+
+        // A restart loses the notes.
+        texts.ForEach(text => context.Local.Broker.Log.Info("mirror", $"the mirror '{context.Config.Name}': {text}"));
     }
 
     private void StoreCaughtUpTime(MirrorTopic topic, long timeMs, Action done)

@@ -17,10 +17,10 @@ internal static class AclSynchronizer
     private const int AclsPerRequest = 1_000;
     private const sbyte Any = 1;
 
-    /// <summary>Runs one round, if the mirror copies ACLs, has topics to follow, and <paramref name="address"/> is not null.</summary>
+    /// <summary>Runs one round, if the mirror copies ACLs, has read-only topics, and <paramref name="address"/> is not null.</summary>
     public static void Run(SyncContext context, HostAndPort? address, List<MirrorTopic> topics, IEnumerable<string> groups, Action done)
     {
-        if (!context.Config.CopiesAcls || address is null || topics.Count == 0)
+        if (!context.Config.CopiesAcls || address is null || MirrorTopic.FindAll(context.Local.Image, context.Config.Name).Count == 0)
         {
             done();
             return;
@@ -61,20 +61,29 @@ internal static class AclSynchronizer
         var (image, selectsGroup) = (context.Local.Image, context.Config.CreateMatcher(MirrorKeys.Groups));
         var (ledger, local) = (new AclLedger(image, context.Config.Name), image.Security.Acls.Select(AclEntry.From).ToHashSet());
         var copies = local.Where(ledger.Contains).ToHashSet();
+        var mirrored = image.Configs.GetMirrorTopics().Where(found => found.Settings.Mirror == context.Config.Name)
+            .ToLookup(found => found.Settings.State is MirrorState.Promoting or MirrorState.Promoted, found => found.Topic);
+        var deleted = copies.Where(acl => acl.Kind == ResourceKind.Topic && image.Topics.Find(acl.Name) is null).Select(acl => acl.Name);
+        var names = mirrored[false].Concat(deleted).ToHashSet();
 
-        // After an error, the list of the source's groups may be incomplete.
-        var earlierGroups = copies.Where(acl => acl.Kind == ResourceKind.Group && context.Result.Error is not null).Select(acl => acl.Name);
+        // After an error, the list of the source's groups may be incomplete. Without a topic to follow, it is not read.
+        var earlierGroups = copies.Where(acl => acl.Kind == ResourceKind.Group && (context.Result.Error is not null || topics.Count == 0));
+        var granted = source.Where(acl => acl is { Kind: ResourceKind.Group, IsDenial: false } && !AclScope.IsBroad(acl));
         var scope = new AclScope(
-            topics.Select(topic => topic.Name).ToHashSet(), sourceGroups.Concat(earlierGroups).Where(selectsGroup.Invoke).ToHashSet(),
-            selectsGroup);
+            names, sourceGroups.Concat(earlierGroups.Select(acl => acl.Name)).Where(selectsGroup.Invoke).ToHashSet(),
+            granted.Select(acl => acl.Name).Where(selectsGroup.Invoke).ToHashSet(), selectsGroup);
         var wanted = source.SelectMany(scope.Narrow).ToHashSet();
         var missing = wanted.Except(local.SelectMany(scope.Narrow)).ToList();
         var revoked = copies.Where(acl => scope.Narrow(acl).Except(wanted).Any()).ToList();
-        var promoted = image.Configs.GetMirrorTopics()
-            .FirstOrDefault(found => found.Settings.Mirror == context.Config.Name && !found.Settings.IsReadOnly).Topic;
-        if (promoted is not null && missing.RemoveAll(acl => acl.Kind == ResourceKind.Group) > 0)
+
+        // The source's topic of that name may be another one, so access to a topic that does not follow it is only restricted.
+        var stopped = names.Except(topics.Select(topic => topic.Name)).ToHashSet();
+        missing.RemoveAll(acl => acl is { Kind: ResourceKind.Topic, IsDenial: false } && stopped.Contains(acl.Name));
+        revoked.RemoveAll(acl => acl is { Kind: ResourceKind.Topic, IsDenial: true } && stopped.Contains(acl.Name));
+        if (mirrored[true].FirstOrDefault() is { } promoted)
         {
-            context.Result.AddNote("", $"the ACLs of groups are not copied, because the topic '{promoted}' is promoted");
+            var allowsEveryone = context.Local.Broker.Config.Authorization.Settings.AllowsIfNoAclFound;
+            LimitGroupChanges(context, promoted, new PromotedReaders(mirrored[true].ToHashSet(), local, allowsEveryone), missing, revoked);
         }
 
         NoteOwnAcls(context, local.Except(copies), source, scope, wanted);
@@ -90,7 +99,6 @@ internal static class AclSynchronizer
 
         context.Local.SetConfigs(ConfigResource.ClusterDefault, changes, error =>
         {
-            // An older controller rejects the ledger, which must not stop the copying during an upgrade.
             if (error.Error.IsRetriable())
             {
                 context.Result.AddError("cannot record the copied ACLs", error);
@@ -98,8 +106,37 @@ internal static class AclSynchronizer
                 return;
             }
 
+            // An older controller rejects the ledger. A grant that is not recorded would outlast its revocation.
+            const string Rejection = "the controller, which may run an earlier version, rejects the record of the copied ACLs";
+            if (!error.IsNone && missing.RemoveAll(acl => !acl.IsDenial) > 0)
+            {
+                context.Result.AddError($"new grants are not copied, because {Rejection}", error);
+            }
+            else if (!error.IsNone)
+            {
+                context.Result.AddNote("", $"revoked ACLs may stay, because {Rejection}: {error.Message ?? error.Error.ProtocolName()}");
+            }
+
             Apply(context, missing, revoked, done);
         });
+    }
+
+    // After a promotion, access to groups is only restricted, and only for the principals that have not moved to this cluster.
+    private static void LimitGroupChanges(
+        SyncContext context, string promoted, PromotedReaders readers, List<AclEntry> missing, List<AclEntry> revoked)
+    {
+        if (missing.RemoveAll(acl => acl.Kind == ResourceKind.Group && (!acl.IsDenial || readers.AreAffectedBy(acl)))
+            + revoked.RemoveAll(acl => acl is { Kind: ResourceKind.Group, IsDenial: true }) > 0)
+        {
+            context.Result.AddNote("", $"the ACLs of groups are not copied, because the topic '{promoted}' is promoted");
+        }
+
+        var kept = revoked.Where(acl => acl.Kind == ResourceKind.Group && readers.AreAffectedBy(acl)).ToHashSet();
+        revoked.RemoveAll(kept.Contains);
+        foreach (var acl in kept)
+        {
+            context.Result.AddNote("", $"an ACL that the source lacks is kept, because its principal can read a promoted topic: {acl}");
+        }
     }
 
     private static void NoteOwnAcls(

@@ -93,7 +93,7 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         return !report.IsFailed && (report.IsFetching || IsFinal(topic)) ? report.HighWatermark : null;
     }
 
-    private static void Report(SyncContext context, string group, ErrorCode error)
+    private static void Report(SyncContext context, string group, ErrorCode error, Topics topics, IEnumerable<TopicPartition> partitions)
     {
         if (error is ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration or ErrorCode.StaleMemberEpoch or ErrorCode.RebalanceInProgress
             or ErrorCode.GroupIdNotFound or ErrorCode.NonEmptyGroup or ErrorCode.GroupSubscribedToTopic)
@@ -107,16 +107,38 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         }
         else if (error != ErrorCode.None)
         {
-            context.Result.AddError($"cannot commit the offsets of the group '{group}': {error.ProtocolName()}");
+            var remedy = FindRemedy(error);
+            var text = $"cannot commit the offsets of the group '{group}': {error.ProtocolName()}"
+                + (remedy is null ? "" : $". {remedy}, or omit the group from the mirror's --groups");
+            var affected = partitions.Select(partition => partition.Topic).Distinct().Where(topics.ContainsKey).ToList();
+            if (remedy is null || affected.Exists(topic => IsFinal(topics[topic])))
+            {
+                context.Result.AddError(text);
+                return;
+            }
+
+            // A note about a topic ends the wait of its planned promotion, and does not hold back the other topics.
+            affected.ForEach(topic => context.Result.AddNote(topic, text));
         }
     }
+
+    // Returns null unless a retry gets the same error.
+    private static string? FindRemedy(ErrorCode error) => error switch
+    {
+        ErrorCode.OffsetMetadataTooLarge => "Raise offset.metadata.max.bytes in this cluster",
+        ErrorCode.InvalidCommitOffsetSize => $"Raise max.message.bytes of {GroupPartition.Topic} in this cluster",
+        ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed =>
+            "Grant the brokers' principal Read on the group and its topics in this cluster",
+        ErrorCode.InvalidGroupId or ErrorCode.InvalidRequest => "Delete the group in the source",
+        _ => null,
+    };
 
     private void Copy(SyncContext context, Topics topics, Reports reports, GroupPositions source, Action done) =>
         store.Read(source.Group, local =>
         {
             if (local.Error != ErrorCode.None || !context.IsActive())
             {
-                Report(context, source.Group, local.Error);
+                Report(context, source.Group, local.Error, topics, source.Positions.Keys);
                 done();
                 return;
             }
@@ -134,7 +156,7 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
 
                 store.Delete(source.Group, deleted, error =>
                 {
-                    Report(context, source.Group, error);
+                    Report(context, source.Group, error, topics, deleted);
                     done();
                 });
             });
@@ -220,7 +242,7 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
 
         store.Write(name, changed, error =>
         {
-            Report(context, name, error);
+            Report(context, name, error, topics, changed.Keys);
             foreach (var (partition, position) in changed)
             {
                 var key = new TopicIdPartition(topics[partition.Topic].Image.Id, partition.Partition);
