@@ -170,7 +170,7 @@ internal sealed class MirrorAdmin(Admin admin)
     /// </summary>
     public async Task SetAsync(string name, IReadOnlyDictionary<string, string?> keys, CancellationToken cancellationToken)
     {
-        await admin.Configs.SetAsync(
+        await SetConfigsAsync(
             ConfigResource.AllBrokers, keys.ToDictionary(pair => MirrorKeys.GetBrokerKey(name, pair.Key), pair => pair.Value),
             cancellationToken).ConfigureAwait(false);
         await WaitForBrokersAsync(async (broker, token) =>
@@ -198,7 +198,7 @@ internal sealed class MirrorAdmin(Admin admin)
     {
         foreach (var chunk in topics.Chunk(MaxConcurrentChanges))
         {
-            await Task.WhenAll(chunk.Select(topic => admin.Configs.SetAsync(
+            await Task.WhenAll(chunk.Select(topic => SetConfigsAsync(
                 ConfigResource.Topic(topic),
                 getKeys(topic).Append(new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)))
                     .ToDictionary(pair => pair.Key, string? (pair) => pair.Value),
@@ -224,6 +224,18 @@ internal sealed class MirrorAdmin(Admin admin)
         {
             HiddenTopics = [.. partitions.Select(topic => topic.First().Topic).Except(topics.Select(topic => topic.Name)).Order()],
         };
+    }
+
+    private async Task SetConfigsAsync(ConfigResource resource, Dictionary<string, string?> values, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await admin.Configs.SetAsync(resource, values, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AdminException error) when (EarlierController.Explain(resource.Name, error.Failures[0].BrokerMessage) is { } explanation)
+        {
+            throw new BarnabasException(ErrorCode.PolicyViolation, explanation, error);
+        }
     }
 
     private Task WaitForReportsAsync(
