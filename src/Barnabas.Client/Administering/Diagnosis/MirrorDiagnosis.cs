@@ -23,12 +23,13 @@ internal static class MirrorDiagnosis
         var (name, active) = (mirror.Name, mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).ToList());
         if (mirror.Topics.Except(active).Where(topic => mirror.FindNote(topic.Name) is not null).ToList() is [var first, ..] separated)
         {
-            // A migration may promote its topics one by one.
+            // Topics that still follow the source prove nothing, because the mirror adds each topic that is created after the promotion.
+            var excludeKey = MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude);
             yield return new(About, $"mirror {name} has not followed {Wording.List(separated.Select(topic => topic.Name))} since the "
                 + $"promotion at {first.PromotionTime}, and the source accepts records too: to make this cluster the standby again, run "
                 + $"'barnabas mirror failback {name}' after a switch back, or 'barnabas mirror demote {name}' if the clients have stayed "
-                + $"in the source; otherwise fail back in the source, or end the migration with 'barnabas mirror delete {name} --detach'",
-                IsProblem: active.Count == 0);
+                + $"in the source; otherwise fail back in the source, or end the migration with 'barnabas mirror delete {name} --detach'"
+                + (active.Count == 0 ? "" : $". A migration in steps lists its finished topics in {excludeKey}"));
         }
 
         if (mirror.Topics.Count > 0 && active.Count == 0)
