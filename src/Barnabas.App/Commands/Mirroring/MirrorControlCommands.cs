@@ -182,6 +182,7 @@ internal static class MirrorControlCommands
             status => status.Topics.Any(topic => topic.Name == copy.Name && topic.Info.Id != copy.Info.Id && topic.IsReported) ? null
                 : status.Error ?? status.FindNote(copy.Name) ?? MirrorAdmin.BrokersAreWorking,
             display.Show, token).ConfigureAwait(false);
+        await KeptSettings.RestoreAsync(admin, copy.Name, kept, token).ConfigureAwait(false);
         await mirrors.SetAsync(mirror.Name, keptKey, null, token).ConfigureAwait(false);
     }
 }

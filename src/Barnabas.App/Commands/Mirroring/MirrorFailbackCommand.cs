@@ -13,7 +13,9 @@ namespace Barnabas.App.Commands.Mirroring;
 /// promoted topics into mirrors of their source again. Immutable.
 /// </summary>
 /// <param name="fromDescription">Describes the cluster that becomes the source.</param>
-internal sealed class MirrorFailbackCommand(string fromDescription)
+/// <param name="noun">What the messages call the operation.</param>
+/// <param name="nextStep">What the operator does afterwards.</param>
+internal sealed class MirrorFailbackCommand(string fromDescription, string noun, string nextStep)
 {
     private readonly Argument<string> _name = new("mirror") { Description = "The name of the mirror that was promoted" };
     private readonly SourceOptions _source = new(fromDescription);
@@ -24,13 +26,20 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
         Description = "The new file for the records that only this cluster has, as JSON lines", HelpName = "FILE", Required = true,
     };
 
+    private readonly Option<bool> _discardOlder = new("--discard-older")
+    {
+        Description = "Copy a topic again even if that deletes older records that the other cluster no longer has. They are not saved",
+    };
+
     private readonly Option<int?> _idle = MirrorCommands.CreateIdleOption("this cluster's topics");
     private readonly Option<string?> _format = AdminCommand.CreateFormatOption();
     private readonly Option<bool> _execute = AdminCommand.CreateExecuteOption();
 
     public static Command CreateCommand()
     {
-        var command = new MirrorFailbackCommand("The bootstrap servers of the cluster whose topics were promoted");
+        var command = new MirrorFailbackCommand(
+            "The bootstrap servers of the cluster whose topics were promoted", "failback",
+            "to move the clients back, promote it in this cluster");
         const string Description = "In the old source, save and remove the records that were never mirrored, and mirror the promoted "
             + "topics back. Omitted options are those of the promoted mirror. Run it again to resume";
         return AdminCommand.Create("failback", Description, command.GetSymbols(command._options.All), (admin, parsed, token) =>
@@ -42,7 +51,9 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
 
     public static Command CreateDemoteCommand()
     {
-        var command = new MirrorFailbackCommand("The bootstrap servers of the mirror's source");
+        var command = new MirrorFailbackCommand(
+            "The bootstrap servers of the mirror's source", "demotion",
+            "this cluster is the standby again, so keep the clients in the source");
         var topics = new Option<string?>("--topics")
         {
             Description = "The topics to demote. Default: all", HelpName = MirrorPatterns.HelpName,
@@ -54,27 +65,6 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
             var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
             return command.RunAsync(admin, parsed, planner => planner.PlanDemotionAsync(selects), token);
         });
-    }
-
-    private static async Task<IReadOnlyList<FailbackTopic>> ExecuteAsync(
-        Failback failback, TailReader reader, TailFile file, CancellationToken token)
-    {
-        using var display = new WaitDisplay();
-        try
-        {
-            return await failback.RunAsync(async topics =>
-            {
-                await file.SaveAsync(output => reader.WriteAsync(topics, output)).ConfigureAwait(false);
-                display.Dispose();
-                Console.Error.WriteLine(Terminal.Escape($"saved {Wording.Count(reader.RecordCount, "record")} in {file.Path}"));
-            }, display.Show, token).ConfigureAwait(false);
-        }
-        catch (Exception error) when (error is BarnabasException or IOException or UnauthorizedAccessException)
-        {
-            display.Dispose();
-            Console.Error.WriteLine("The failback is not complete, and its topics may be read-only. Run the command again to resume.");
-            throw;
-        }
     }
 
     private static Table CreateTable(IReadOnlyList<FailbackTopic> topics, FailbackPlan plan)
@@ -100,7 +90,29 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
         return table;
     }
 
-    private Symbol[] GetSymbols(IEnumerable<Option> own) => [_name, _source.From, _source.Config, _save, .. own, _idle, _format, _execute];
+    private Symbol[] GetSymbols(IEnumerable<Option> own) =>
+        [_name, _source.From, _source.Config, _save, .. own, _discardOlder, _idle, _format, _execute];
+
+    private async Task<IReadOnlyList<FailbackTopic>> ExecuteAsync(
+        Failback failback, TailReader reader, TailFile file, CancellationToken token)
+    {
+        using var display = new WaitDisplay();
+        try
+        {
+            return await failback.RunAsync(async topics =>
+            {
+                await file.SaveAsync(output => reader.WriteAsync(topics, output)).ConfigureAwait(false);
+                display.Dispose();
+                Console.Error.WriteLine(Terminal.Escape($"saved {Wording.Count(reader.RecordCount, "record")} in {file.Path}"));
+            }, display.Show, token).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is BarnabasException or IOException or UnauthorizedAccessException)
+        {
+            display.Dispose();
+            Console.Error.WriteLine($"The {noun} is not complete, and its topics may be read-only. Run the command again to resume.");
+            throw;
+        }
+    }
 
     private async Task RunAsync(
         Admin admin, ParseResult parsed, Func<FailbackPlanner, Task<FailbackPlan>> planAsync, CancellationToken token)
@@ -113,16 +125,17 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
         {
             Connection = remote.Keys, IdleTime = MirrorCommands.GetIdleTime(parsed, _idle),
         }).ConfigureAwait(false);
-        var failback = new Failback(admin, mirror, plan);
-        PlanOutput.Reject(plan.Problems);
+        var failback = new Failback(admin, remote.Admin, mirror, plan) { DiscardsOlder = parsed.GetValue(_discardOlder) };
+        var losses = failback.DiscardsOlder ? [] : plan.Pending.Select(topic => topic.HistoryProblem).OfType<string>().ToList();
+        PlanOutput.Reject(plan.Problems.Concat(parsed.GetValue(_execute) ? losses : []));
         PlanOutput.Reject((await failback.FindActiveGroupsAsync(token).ConfigureAwait(false))
             .Append(plan.Pending.Count > 0 ? file.FindProblem(mayExist: plan.HasBegun) : null));
         await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
         Console.Error.WriteLine(Terminal.Escape($"Options: {_options.Format(new MirrorDefinition(mirror, plan.Keys))}"));
+        losses.ForEach(loss => Console.Error.WriteLine(Terminal.Escape($"Warning: {loss}")));
         foreach (var acl in plan.RevokedAcls)
         {
-            Console.Error.WriteLine(Terminal.Escape("ACL to remove, because the other cluster lacks it: "
-                + $"allow {acl.Principal} {acl.Operation} on {acl.Resource} {acl.Name} from {acl.Host}"));
+            Console.Error.WriteLine(Terminal.Escape($"ACL to remove, because the other cluster lacks it: {Grants.Format(acl)}"));
         }
 
         var topics = !parsed.GetValue(_execute) ? plan.Pending
@@ -130,7 +143,7 @@ internal sealed class MirrorFailbackCommand(string fromDescription)
         CreateTable(topics, plan).Print(parsed.GetValue(_format), parsed.InvocationConfiguration.Output);
         if (PlanOutput.Confirm(parsed, _execute))
         {
-            Console.Error.WriteLine($"mirror {mirror} is running; to move the clients back, promote it in this cluster");
+            Console.Error.WriteLine($"mirror {mirror} is running; {nextStep}");
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.Base;
 using Barnabas.Client;
@@ -11,8 +12,8 @@ namespace Barnabas.App.Commands.Mirroring;
 
 /// <summary>
 /// Formats the records that a failback removes, as <c>barnabas log dump -o jsonl</c> does. They include the earlier records of the
-/// transactions that the promotion aborted, which the old source may have committed. They exclude the journal of a schedule topic and the
-/// releases in it, because the other cluster releases the same records. Used by one caller.
+/// transactions that the promotion aborted, which the old source may have committed. <see cref="ScheduleTail"/> selects among the journal
+/// records of a schedule topic and the releases in it. Used by one caller.
 /// </summary>
 /// <param name="local">The old source, whose topics are read-only.</param>
 /// <param name="remote">The cluster whose topics were promoted.</param>
@@ -22,9 +23,7 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
     private const int FetchBytes = 1 << 20;
 
     private readonly ArrayBufferWriter<byte> _line = new();
-
-    // The producer ID and base sequence of each release that only this cluster has journaled.
-    private readonly HashSet<(long ProducerId, int BaseSequence)> _releases = [];
+    private readonly ScheduleTail.Releases _releases = new();
 
     private delegate void BatchVisitor(RecordBatchHeader header, ReadOnlySpan<byte> batch);
 
@@ -37,19 +36,33 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
     {
         foreach (var topic in topics.OrderBy(topic => topic.Promoted.ScheduleTarget is null))
         {
+            var delayMs = await FindDefaultDelayAsync(topic).ConfigureAwait(false);
             for (var partition = 0; partition < topic.Ends.Count; partition++)
             {
-                await WriteAsync(topic, partition, output).ConfigureAwait(false);
+                await WriteAsync(topic, partition, delayMs, output).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task WriteAsync(FailbackTopic topic, int partition, Action<ReadOnlySpan<byte>> output)
+    // Returns null unless the topic is a schedule topic.
+    private async Task<long?> FindDefaultDelayAsync(FailbackTopic topic) => topic.Promoted.ScheduleTarget is null ? null
+        : (await local.Configs.GetTopicValuesAsync([topic.Name], [ScheduleSettings.DelayKey], cancellationToken).ConfigureAwait(false))
+            .Values.Sum(value => long.TryParse(value, CultureInfo.InvariantCulture, out var delayMs) ? delayMs : 0);
+
+    private async Task WriteAsync(FailbackTopic topic, int partition, long? defaultDelayMs, Action<ReadOnlySpan<byte>> output)
     {
-        var common = topic.GetCommonEnd(partition);
+        var (common, start, settings) = (topic.GetCommonEnd(partition), topic.Starts[partition], topic.Promoted.Settings);
         var interrupted = await FindInterruptedAsync(topic.Promoted, partition).ConfigureAwait(false);
-        var range =
-            new OffsetRange(partition, Math.Max(interrupted.Values.Append(common).Min(), topic.Starts[partition]), topic.Ends[partition]);
+        var first = interrupted.Values.Append(common).Min();
+        if (interrupted.Count < settings.GetPromotedEnd(partition) - settings.GetEnd(partition))
+        {
+            // The other cluster has removed the markers. Such a transaction may also have begun before the local log start.
+            (interrupted, first) = (await FindOpenAsync(topic, new OffsetRange(partition, start, common)).ConfigureAwait(false), 0);
+        }
+
+        var schedule =
+            defaultDelayMs is { } delayMs ? new ScheduleTail(new(topic.Name, partition), first, start, delayMs, _releases) : null;
+        var range = new OffsetRange(partition, Math.Max(interrupted.Values.Append(common).Min(), start), topic.Ends[partition]);
         List<(long, long, bool)> markers = [];
         await ReadAsync(topic, range, (header, batch) =>
         {
@@ -64,14 +77,13 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
         using var decoder = new BatchDecoder((_, _, _) => { });
         await ReadAsync(topic, range, (header, batch) =>
         {
-            if (!header.IsControl && !_releases.Contains((header.ProducerId, header.BaseSequence))
-                && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
+            if (!header.IsControl && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
             {
                 var outcome = header.IsTransactional ? outcomes.Find(header) : null;
                 decoder.ReadBatch(header, batch, range, (in record) =>
                 {
                     var copy = record.Copy(topic.Name, int.MaxValue).Record;
-                    if (header.HasProducerId || topic.Promoted.ScheduleTarget is null || !TryReadJournal(copy))
+                    if (!(schedule is null ? _releases.IsDuplicate(header, copy) : ScheduleTail.IsJournal(header, copy)))
                     {
                         RecordJson.Write(copy, outcome, _line);
                         RecordCount++;
@@ -79,6 +91,7 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
 
                     return true;
                 });
+                RecordCount += schedule?.ReadJournal(header, batch, _line) ?? 0;
                 if (_line.WrittenCount >= FetchBytes)
                 {
                     Flush(output);
@@ -86,17 +99,6 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
             }
         }).ConfigureAwait(false);
         Flush(output);
-    }
-
-    private bool TryReadJournal(PlainRecord record)
-    {
-        var journal = record.Headers.FirstOrDefault(header => header.Key == ScheduleHeaders.Journal).Value;
-        if (ScheduleRelease.TryRead(journal, record.Offset) is { } release)
-        {
-            _releases.Add((release.Identity.ProducerId, release.Identity.BaseSequence));
-        }
-
-        return journal is not null;
     }
 
     private void Flush(Action<ReadOnlySpan<byte>> output)
@@ -118,6 +120,24 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
             .FetchAsync(partition, end, 1, cancellationToken).ConfigureAwait(false);
         return (fetched.Result.Aborted ?? []).Where(each => each.FirstOffset < end).DistinctBy(each => each.ProducerId)
             .ToDictionary(each => each.ProducerId, each => each.FirstOffset);
+    }
+
+    // Returns the first offset of each transaction that is open at the end of a range of the local log, by producer ID.
+    private async Task<Dictionary<long, long>> FindOpenAsync(FailbackTopic topic, OffsetRange range)
+    {
+        var open = new Dictionary<long, long>();
+        await ReadAsync(topic, range, (header, _) =>
+        {
+            if (header.BaseOffset < range.End && header.IsControl)
+            {
+                open.Remove(header.ProducerId);
+            }
+            else if (header.BaseOffset < range.End && header.IsTransactional)
+            {
+                open.TryAdd(header.ProducerId, header.BaseOffset);
+            }
+        }).ConfigureAwait(false);
+        return open;
     }
 
     private async Task ReadAsync(FailbackTopic topic, OffsetRange range, BatchVisitor visit)

@@ -9,11 +9,15 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// plan resumes a run that was interrupted at any step. Immutable.
 /// </summary>
 /// <param name="admin">The old source.</param>
+/// <param name="remote">The cluster that took over.</param>
 /// <param name="name">The mirror's name.</param>
 /// <param name="plan">A plan without problems.</param>
-internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
+internal sealed class Failback(Admin admin, Admin remote, string name, FailbackPlan plan)
 {
     private readonly MirrorAdmin _mirrors = new(admin);
+
+    /// <summary>Whether a topic may be copied again although the other cluster has deleted its older records.</summary>
+    public bool DiscardsOlder { get; init; }
 
     /// <summary>Returns the groups whose members would keep positions in the records that the failback removes.</summary>
     public async Task<IEnumerable<string>> FindActiveGroupsAsync(CancellationToken cancellationToken)
@@ -52,6 +56,7 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
             await _mirrors.SetAsync(name, keys, cancellationToken).ConfigureAwait(false);
             topics = await FreezeAsync(onWait, cancellationToken).ConfigureAwait(false);
             await saveTailsAsync(topics).ConfigureAwait(false);
+            await CheckHistoryAsync(topics, cancellationToken).ConfigureAwait(false);
             await LowerOffsetsAsync(topics, cancellationToken).ConfigureAwait(false);
             var truncated = topics.Where(topic => topic.CopyReason is null).ToDictionary(topic => topic.Name);
             await _mirrors.SetStateAsync(truncated.Keys, MirrorState.Truncating, topic => GetKeys(truncated[topic]), cancellationToken)
@@ -66,9 +71,13 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
         await _mirrors.SetAsync(name, keys, cancellationToken).ConfigureAwait(false);
         var deleted = topics.Where(topic => topic.CopyReason is not null).Select(topic => topic.Local.Id).ToHashSet();
         var last = await _mirrors.WaitAsync(name, status => FindObstacle(status, deleted), onWait, cancellationToken).ConfigureAwait(false);
-        if (last.Topics.Select(topic => KeptSettings.GetKey(topic.Name)).Intersect(last.Definition.Keys.Keys).ToList() is [_, ..] applied)
+        foreach (var topic in last.Topics)
         {
-            await _mirrors.SetAsync(name, applied.ToDictionary(key => key, string? (_) => null), cancellationToken).ConfigureAwait(false);
+            if (last.Definition.Find(KeptSettings.GetKey(topic.Name)) is { } kept)
+            {
+                await KeptSettings.RestoreAsync(admin, topic.Name, kept, cancellationToken).ConfigureAwait(false);
+                await _mirrors.SetAsync(name, KeptSettings.GetKey(topic.Name), null, cancellationToken).ConfigureAwait(false);
+            }
         }
 
         return topics;
@@ -152,6 +161,19 @@ internal sealed class Failback(Admin admin, string name, FailbackPlan plan)
 
         static MirrorTopic? Find(MirrorStatus status, FailbackTopic topic) =>
             status.Topics.FirstOrDefault(each => each.Info.Id == topic.Local.Id);
+    }
+
+    // The other cluster keeps deleting records while the tails are saved.
+    private async Task CheckHistoryAsync(IEnumerable<FailbackTopic> topics, CancellationToken cancellationToken)
+    {
+        foreach (var topic in topics.Where(topic => topic.CopyReason is not null && !DiscardsOlder))
+        {
+            var starts = await FailbackMeter.GetStartsAsync(remote, topic.Promoted.Info, cancellationToken).ConfigureAwait(false);
+            if (topic.FindHistoryProblem(starts) is { } problem)
+            {
+                throw new BarnabasException(ErrorCode.PolicyViolation, $"no record was removed, because {problem}");
+            }
+        }
     }
 
     private async Task LowerOffsetsAsync(IReadOnlyList<FailbackTopic> topics, CancellationToken cancellationToken)

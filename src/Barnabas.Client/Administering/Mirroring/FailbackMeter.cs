@@ -20,18 +20,23 @@ internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetent
     public async Task<FailbackTopic> MeasureAsync(
         TopicInfo topic, MirrorTopic promoted, IEnumerable<DescribeStatisticsResponse.Mirrored> cleaned)
     {
-        var starts = await GetStartsAsync(local, topic).ConfigureAwait(false);
+        var starts = await GetStartsAsync(local, topic, cancellationToken).ConfigureAwait(false);
         var ends = await GetEndsAsync(local, topic).ConfigureAwait(false);
-        var remoteStarts = await GetStartsAsync(remote, promoted.Info).ConfigureAwait(false);
+        var remoteStarts = await GetStartsAsync(remote, promoted.Info, cancellationToken).ConfigureAwait(false);
+        var remoteEnds = await GetEndsAsync(remote, promoted.Info).ConfigureAwait(false);
         var remoteConfig = await ReadConfigAsync(remote, topic.Name).ConfigureAwait(false);
         var commonEnds = await new CommonEndFinder(
-            FailbackTopic.CreateReader(local, topic), FailbackTopic.CreateReader(remote, promoted.Info), promoted.Settings)
-            .FindAsync(starts, ends, cancellationToken).ConfigureAwait(false);
+            FailbackTopic.CreateReader(local, topic), FailbackTopic.CreateReader(remote, promoted.Info), promoted.Settings,
+            HasPolicy(remoteConfig, "compact")).FindAsync(starts, ends, remoteEnds, cancellationToken).ConfigureAwait(false);
         var measured = new FailbackTopic(topic, promoted, starts, ends, commonEnds, CopyReason: null);
         var reason = await FindCopyReasonAsync(measured, remoteStarts, remoteConfig).ConfigureAwait(false)
             ?? measured.FindPassed(starts.Index().Concat(cleaned.Select(each => (each.Partition, each.CleanedOffset))));
         return await AddDeletionsAsync(measured with { CopyReason = reason }, remoteStarts, remoteConfig).ConfigureAwait(false);
     }
+
+    /// <summary>Returns the log start offset of each partition.</summary>
+    public static Task<long[]> GetStartsAsync(Admin admin, TopicInfo topic, CancellationToken cancellationToken) =>
+        GetOffsetsAsync(topic, each => admin.Topics.GetBeginningOffsetsAsync(each, cancellationToken));
 
     private static async Task<long[]> GetOffsetsAsync(
         TopicInfo topic, Func<TopicPartition[], Task<IReadOnlyDictionary<TopicPartition, long>>> find)
@@ -95,15 +100,13 @@ internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetent
         return topic with
         {
             DeletedLength = deleted.Sum(), Changes = changed.ConvertAll(key => $"{key} changes from {config[key]} to {remoteConfig[key]}"),
+            HistoryProblem = topic.FindHistoryProblem(remoteStarts),
         };
     }
 
     private async Task<Dictionary<string, string>> ReadConfigAsync(Admin admin, string topic) =>
         (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false))
             .ToDictionary(entry => entry.Name, entry => entry.Value ?? "");
-
-    private Task<long[]> GetStartsAsync(Admin admin, TopicInfo topic) =>
-        GetOffsetsAsync(topic, each => admin.Topics.GetBeginningOffsetsAsync(each, cancellationToken));
 
     private Task<long[]> GetEndsAsync(Admin admin, TopicInfo topic) =>
         GetOffsetsAsync(topic, each => admin.Topics.GetEndOffsetsAsync(each, cancellationToken));

@@ -27,6 +27,9 @@ internal sealed record FailbackTopic(
     /// <summary>The older offsets that are deleted by the other cluster's retention, or because the topic is copied again.</summary>
     public long DeletedLength { get; init; }
 
+    /// <summary>The result of <see cref="FindHistoryProblem"/> at the time of the plan.</summary>
+    public string? HistoryProblem { get; init; }
+
     /// <summary>The changes of settings that can delete further records.</summary>
     public IReadOnlyList<string> Changes { get; init; } = [];
 
@@ -39,6 +42,18 @@ internal sealed record FailbackTopic(
 
     /// <summary>Returns a partition's entry of <see cref="CommonEnds"/>, or 0 for a partition that was added after the plan.</summary>
     public long GetCommonEnd(int partition) => CommonEnds.ElementAtOrDefault(partition);
+
+    /// <summary>
+    /// Returns which unsaved records a new copy would lack, given the other cluster's log start offsets; or null. A schedule topic is
+    /// trimmed only below the records that it still needs.
+    /// </summary>
+    public string? FindHistoryProblem(IReadOnlyList<long> remoteStarts)
+    {
+        var length = remoteStarts.Zip(CommonEnds, Math.Min).Zip(Starts, (firstKept, start) => Math.Max(firstKept - start, 0)).Sum();
+        return CopyReason is null || Promoted.ScheduleTarget is not null || length == 0 ? null
+            : $"topic {Name} must be copied again, which deletes {Wording.Count(length, "older offset")} that only this cluster has. "
+                + "Export the records with 'barnabas consume' if you need them, and add --discard-older";
+    }
 
     /// <summary>Returns why the local log cannot be truncated, given its start offsets or cleaned offsets; or null.</summary>
     public string? FindPassed(IEnumerable<(int Partition, long Offset)> limits) => limits

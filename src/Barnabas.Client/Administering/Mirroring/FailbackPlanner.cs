@@ -71,11 +71,18 @@ internal sealed class FailbackPlanner(
             "If the clients have moved to the other cluster, stop the remaining producers. If that promotion was a mistake, "
                 + $"{DemotionAdvice} in the other cluster").ConfigureAwait(false);
 
-        // An existing mirror knows which ACLs are copies, and deletes them itself.
+        // A running mirror deletes revoked copies itself, but the grants that this cluster had as a source are not copies.
         var mirror = new MirrorDefinition(name, plan.Keys);
-        return _existing is null && _problems.Count == 0 && mirror.CopiesAcls
-            ? plan with { RevokedAcls = await FindRevokedAclsAsync(mirror).ConfigureAwait(false) }
-            : plan;
+        if ((_existing is not null && _pending.Count == 0) || _problems.Count > 0 || !mirror.CopiesAcls)
+        {
+            return plan;
+        }
+
+        var (revoked, problems) = await new RevokedGrantFinder(local, remote, cancellationToken).FindAsync(
+            [.. _pending.Select(each => each.Local.Name)],
+            [.. _remoteMirrored.Values.Where(topic => IsCopyOf(topic, _clusterId) && topic.Settings.IsReadOnly).Select(each => each.Name)],
+            createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*")).ConfigureAwait(false);
+        return plan with { RevokedAcls = revoked, Problems = problems };
     }
 
     /// <summary>Creates the plan of a demotion, and changes nothing.</summary>
@@ -233,23 +240,6 @@ internal sealed class FailbackPlanner(
         {
             Skipped = [.. isTaken[true]],
         };
-    }
-
-    private async Task<List<Acl>> FindRevokedAclsAsync(MirrorDefinition mirror)
-    {
-        var topics = _pending.Select(each => each.Local.Name).ToHashSet();
-        var isGroup = createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*");
-        var remaining = (await remote.Acls.ListAsync(cancellationToken).ConfigureAwait(false))
-            .ToLookup(acl => acl with { Name = "", IsPrefix = false });
-        return
-        [
-            .. from acl in await local.Acls.ListAsync(cancellationToken).ConfigureAwait(false)
-               where acl is { IsDenial: false, IsPrefix: false, Name: not "*" }
-               where acl.Resource == AclResource.Topic ? topics.Contains(acl.Name) : acl.Resource == AclResource.Group && isGroup(acl.Name)
-               where !remaining[acl with { Name = "" }].Any(other =>
-                   other.IsPrefix ? acl.Name.StartsWith(other.Name, StringComparison.Ordinal) : other.Name == "*" || other.Name == acl.Name)
-               select acl,
-        ];
     }
 
     private async Task CheckSchedulesAsync()

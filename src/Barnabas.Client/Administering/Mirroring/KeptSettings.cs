@@ -22,6 +22,23 @@ internal static class KeptSettings
             .Append(new(MirrorKeys.ReplicationFactor, factor)));
     }
 
+    /// <summary>Sets the overrides that the new copy lacks, because a broker of an earlier version has created it.</summary>
+    /// <param name="admin">The cluster.</param>
+    /// <param name="topic">The new copy.</param>
+    /// <param name="kept">The result of <see cref="ReadAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public static async Task RestoreAsync(Admin admin, string topic, string kept, CancellationToken cancellationToken)
+    {
+        var entries = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
+        var missing = SettingList.Parse(kept)
+            .ExceptBy(entries.Where(IsKept).Select(entry => entry.Name).Append(MirrorKeys.ReplicationFactor), pair => pair.Key)
+            .ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
+        if (missing.Count > 0)
+        {
+            await admin.Configs.SetAsync(ConfigResource.Topic(topic), missing, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     private static bool IsKept(ConfigEntry entry) => entry is { Source: ConfigSource.Topic, Value: not null }
         && !entry.Name.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
         && !entry.Name.StartsWith("barnabas.schedule.", StringComparison.Ordinal)

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Faults;
+using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Browsing;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -57,6 +58,40 @@ public sealed class DemotionTests : MirroredClusters
 
         await West.AssertAsync(Demote, "saved 1 record");
         await West.WaitForValuesAsync("orders", "a b east");
+    }
+
+    [Fact]
+    public async Task Demotion_saves_the_mirrored_records_beyond_the_end_of_the_source()
+    {
+        await East.WriteAsync("orders", "c", "d", "e");
+        await MirrorAsync();
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await East.LoseRecordsAsync("orders", 3);
+
+        var output = await West.AssertAsync(Demote, "saved 2 records");
+        Assert.Equal(["d", "e"], ReadTail("west.jsonl"));
+        Assert.DoesNotContain("move the clients back", output);
+        await East.WriteAsync("orders", "x");
+        await West.WaitForValuesAsync("orders", "a b c x");
+    }
+
+    [Fact]
+    public async Task Stale_standby_is_a_problem_although_it_mirrors_a_new_topic()
+    {
+        await MirrorAsync(".*");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await CreateTopicAsync("new");
+        await West.ExpectAsync("mirror status dr", "mirroring");
+        Finding? found = null;
+        await OperatedCluster.UntilAsync(async () => (found = await FindSeparatedAsync()) is not null);
+        Assert.True(found!.IsProblem);
+
+        await West.AssertAsync("config set broker all barnabas.mirror.dr.exclude=orders");
+        await OperatedCluster.UntilAsync(async () => await FindSeparatedAsync() is null);
+
+        static bool IsSeparated(Finding finding) => finding.Message.Contains("has not followed orders", StringComparison.Ordinal);
+
+        async Task<Finding?> FindSeparatedAsync() => (await MirrorDiagnosis.RunAsync(West.Admin, default)).Find(IsSeparated);
     }
 
     [Fact]

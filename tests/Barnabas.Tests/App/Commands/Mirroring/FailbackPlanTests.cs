@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Messages;
 using Barnabas.Shared;
 
@@ -63,6 +64,11 @@ public sealed class FailbackPlanTests : MirroredClusters
         await East.ExpectAsync("mirror resync dr keys --execute", "copies it again");
         Assert.Equal("true", await GetSettingAsync(East, "keys", "barnabas.flush.on.ack"));
         Assert.DoesNotContain(await East.Admin.Configs.DescribeAsync(ConfigResource.AllBrokers), entry => entry.Name.EndsWith(".keys"));
+
+        // A synchronizer of an earlier version creates the copy without the kept settings.
+        await new MirrorAdmin(East.Admin).SetAsync("dr", KeptSettings.GetKey("keys"), "segment.jitter.ms=7&replication.factor=1", default);
+        await East.AssertAsync($"{Failback} --execute");
+        await OperatedCluster.UntilAsync(async () => await GetSettingAsync(East, "keys", "segment.jitter.ms") == "7");
     }
 
     [Fact]

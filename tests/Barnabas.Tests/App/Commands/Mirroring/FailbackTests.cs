@@ -1,7 +1,8 @@
-using System.Text.Json;
 using Barnabas.App.Commands.Mirroring;
+using Barnabas.Broker.Config;
 using Barnabas.Client;
-using Barnabas.Protocol.Records;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
@@ -60,24 +61,79 @@ public sealed class FailbackTests : MirroredClusters
         await West.AssertAsync("mirror promote dr --force --execute");
         await West.WriteAsync("orders", "west");
 
-        // A power failure loses the last two batches.
-        await East.Nodes.KillAsync(1);
-        var segment = Directory.GetFiles(East.Nodes.DataDirectory, "*.log", SearchOption.AllDirectories)
-            .Single(file => file.Contains("orders-0", StringComparison.Ordinal));
-        var (bytes, length) = (File.ReadAllBytes(segment), 0);
-        while (RecordBatchHeader.TryRead(bytes.AsSpan(length), out var header) && header.BaseOffset < 3)
-        {
-            length += (int)header.SizeBytes;
-        }
-
-        File.WriteAllBytes(segment, bytes[..length]);
-        await East.Nodes.RestartAsync(1);
+        await East.LoseRecordsAsync("orders", 3);
         await East.WriteAsync("orders", "x", "y", "z");
 
         await East.AssertAsync(Failback, "the logs differ before the point of the promotion");
         Assert.Equal(["x", "y", "z"], ReadTail());
         await East.WaitForEndAsync("orders", 6);
         Assert.Equal("a b c d e west", await East.ReadAsync("orders"));
+    }
+
+    [Fact]
+    public async Task Mirrored_records_that_the_promoted_cluster_has_lost_are_saved()
+    {
+        await East.WriteAsync("orders", "c", "d");
+        await MirrorAsync();
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.LoseRecordsAsync("orders", 2);
+        await West.WriteAsync("orders", "west");
+
+        await East.AssertAsync(Failback, "the logs differ before the point of the promotion");
+        Assert.Equal(["c", "d"], ReadTail());
+        await East.WaitForValuesAsync("orders", "a b west");
+    }
+
+    [Fact]
+    public async Task History_that_only_this_cluster_has_is_deleted_only_with_consent()
+    {
+        await MirrorAsync("orders --own-retention");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.WriteAsync("orders", "w1", "w2");
+        await West.DeleteRecordsAsync("orders", 3);
+
+        await East.AssertAsync(Failback, "2 older offsets that only this cluster has", code: 1);
+        await East.AssertAsync(Failback.Replace(" --execute", ""), "--discard-older");
+        await East.WriteAsync("orders", "c");
+        Assert.Equal("a b c", await East.ReadAsync("orders"));
+        await East.AssertAsync($"{Failback} --discard-older", "saved 1 record");
+        await East.WaitForEndAsync("orders", 4);
+        Assert.Equal("w2", await East.ReadAsync("orders"));
+    }
+
+    [Fact]
+    public async Task History_that_the_other_cluster_deletes_after_the_plan_stops_the_failback()
+    {
+        await MirrorAsync("orders --own-retention");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await East.Admin.Topics.SetPartitionCountAsync("orders", 3);
+        var source = await MirrorSource.ReadAsync(West.Admin, default);
+        var plan = await new FailbackPlanner(East.Admin, West.Admin, source, "dr", MirrorConfig.CompilePatterns, default)
+        {
+            Connection = new Dictionary<string, string?> { [MirrorKeys.BootstrapServers] = West.Address }, IdleTime = TimeSpan.Zero,
+        }.PlanFailbackAsync(new Dictionary<string, string?>());
+
+        var error = await Assert.ThrowsAsync<BarnabasException>(() =>
+            new Failback(East.Admin, West.Admin, "dr", plan).RunAsync(_ => West.DeleteRecordsAsync("orders", 1), _ => { }, default));
+        Assert.Contains("1 older offset that only this cluster has", error.Message);
+        Assert.Equal("a b", await East.ReadAsync("orders"));
+    }
+
+    [Fact]
+    public async Task Transaction_whose_abort_marker_the_promoted_cluster_has_deleted_is_saved()
+    {
+        await MirrorAsync();
+        await using var producer = East.CreateProducer("till");
+        var transaction = await producer.BeginTransactionAsync();
+        await Site.WriteAsync(producer, "orders", "begun");
+        await West.WaitForEndAsync("orders", 3);
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.DeleteRecordsAsync("orders", 4);
+        await transaction.CommitAsync();
+        await East.WaitForEndAsync("orders", 4);
+
+        await East.AssertAsync($"{Failback} --discard-older");
+        Assert.Equal(["begun"], ReadTail());
     }
 
     [Fact]
@@ -147,7 +203,9 @@ public sealed class FailbackTests : MirroredClusters
         await East.Admin.Topics.SetPartitionCountAsync("grown", 3);
         await East.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new("orders", 0)] = 3 });
 
-        Assert.All(await East.QueryAsync(Failback), row => Assert.Contains("copy again", $"{row.GetProperty("action")}"));
+        var rows = await East.QueryAsync($"{Failback} --discard-older");
+        Assert.Equal(topics.Length, rows.Count);
+        Assert.All(rows, row => Assert.Contains("copy again", $"{row.GetProperty("action")}"));
         Assert.Equal(["e1", "e2", "e1", "e2", "e1", "e2", "e2"], ReadTail());
         foreach (var topic in topics)
         {
@@ -172,7 +230,4 @@ public sealed class FailbackTests : MirroredClusters
         await Assert.ThrowsAsync<IOException>(() => SaveAsync("3\n4\n"));
         Assert.Equal("1\n2\n3\n", File.ReadAllText(Assert.Single(Directory.GetFiles(At("")))));
     }
-
-    private IEnumerable<string> ReadTail() => File.ReadLines(At("tail.jsonl")).Select(line => JsonDocument.Parse(line).RootElement)
-        .Select(row => $"{row.GetProperty("value")}{(row.TryGetProperty("transaction", out var outcome) ? $" {outcome}" : "")}");
 }

@@ -1,4 +1,7 @@
+using System.Diagnostics;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 
@@ -53,8 +56,112 @@ public sealed class MirroredAclTests : MirroredClusters
         await West.ExpectAsync("mirror status dr", "also applies to this cluster's own topic 'other'");
     }
 
+    [Fact]
+    public async Task Grant_for_a_future_group_is_copied_with_its_denials()
+    {
+        var (grant, denial) = (ReadGroup("app", "future"), ReadGroup("app", "fut") with { IsPrefix = true, IsDenial = true });
+        await East.Admin.Acls.AddAsync([grant, denial, ReadGroup("other", "*")]);
+        await MirrorAsync("orders --acls");
+        await AwaitAclsAsync(West, grant, grant with { IsDenial = true });
+    }
+
+    [Fact]
+    public async Task Failed_topic_loses_revoked_grants_and_gets_new_denials_but_no_new_grants()
+    {
+        var (early, late, group) = (Read("early", "orders"), Read("late", "orders"), ReadGroup("app", "*"));
+        await East.CommitAsync("billing", "orders", 1);
+        await East.Admin.Acls.AddAsync([early, group]);
+        await MirrorAsync("orders --acls");
+        await AwaitAclsAsync(West, early, group with { Name = "billing" });
+        await East.Admin.Topics.DeleteAsync("orders");
+        await West.ExpectAsync("mirror status dr", "the source topic was deleted");
+        await West.CrashAsync();
+
+        await East.Admin.Acls.AddAsync([late, early with { IsDenial = true }]);
+        await East.Admin.Acls.RemoveAsync([early]);
+        await AwaitAclsAsync(West, early with { IsDenial = true }, group with { Name = "billing" });
+        await AwaitSynchronizationAsync();
+        await AwaitAclsAsync(West, early with { IsDenial = true }, group with { Name = "billing" });
+    }
+
+    [Fact]
+    public async Task Failback_is_rejected_while_a_prefixed_grant_would_restore_revoked_access_also_with_an_existing_mirror()
+    {
+        var (prefixed, failback) = (Read("app", "ord") with { IsPrefix = true }, $"mirror failback dr --from {West.Address} {Now} --save");
+        await East.Admin.Acls.AddAsync([prefixed]);
+        await MirrorAsync("orders --acls");
+        await AwaitAclsAsync(West, Read("app", "orders"));
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.Admin.Acls.RemoveAsync([Read("app", "orders")]);
+        await AwaitAclsAsync(West);
+        await East.AssertAsync($"{failback} {At("1.jsonl")}", "allow User:app Read on Topic ord* from *", code: 1);
+
+        await East.Admin.Acls.RemoveAsync([prefixed]);
+        await AwaitAclsAsync(East);
+        await East.AssertAsync($"{failback} {At("1.jsonl")}");
+        await East.AssertAsync("mirror promote dr --force --execute");
+        await West.AssertAsync($"mirror failback dr --from {East.Address} {Now} --save {At("2.jsonl")}");
+        await West.AssertAsync("mirror promote dr --force --execute");
+
+        // The mirror of the first failback still exists, and does not know these grants as copies.
+        await East.Admin.Acls.AddAsync([prefixed, Read("other", "orders")]);
+        await AwaitAclsAsync(East, prefixed, Read("other", "orders"));
+        await East.AssertAsync($"{failback} {At("3.jsonl")}", "Topic ord*", code: 1);
+        await West.Admin.Acls.AddAsync([Read("app", "orders")]);
+        await AwaitAclsAsync(West, Read("app", "orders"));
+        await East.AssertAsync($"{failback} {At("3.jsonl")}");
+        await AwaitAclsAsync(East, prefixed);
+    }
+
+    [Fact]
+    public async Task Producers_keep_their_grants_after_the_fencing_steps_of_the_runbook_and_a_missing_grant_is_named()
+    {
+        var write = Read("app", "orders") with { Operation = AclOperation.Write };
+        await CreateTopicAsync("payments");
+        await East.Admin.Acls.AddAsync([write]);
+        await MirrorAsync("orders,payments --acls");
+        await AwaitAclsAsync(West, write);
+        await West.AssertAsync("mirror promote dr", "no ACL allows producers to write to payments in this cluster");
+
+        await new MirrorAdmin(West.Admin).SetAsync("dr", "acls", "false", default);
+        await AwaitSynchronizationAsync();
+        await East.Admin.Acls.RemoveAsync([write]);
+        await West.AssertAsync($"mirror promote dr {Now}");
+        Assert.Equal([write], await West.Admin.Acls.ListAsync());
+    }
+
+    [Fact]
+    public async Task Partial_promotion_keeps_the_group_ACLs_of_its_consumers_in_each_cluster()
+    {
+        Acl[] moved = [Read("moved", "orders"), ReadGroup("moved", "billing")];
+        Acl[] staying = [Read("staying", "payments"), ReadGroup("staying", "audit")];
+        await CreateTopicAsync("payments");
+        await East.Admin.Acls.AddAsync([.. moved, .. staying]);
+        await MirrorAsync("orders,payments --acls");
+        await AwaitAclsAsync(West, [.. moved, .. staying]);
+        await West.AssertAsync("mirror promote dr --topics orders --force --execute");
+
+        await East.Admin.Acls.RemoveAsync([.. moved, staying[1]]);
+        await AwaitAclsAsync(West, [.. moved, staying[0]]);
+        await West.ExpectAsync("mirror status dr", "is kept, because its principal can read a promoted topic");
+
+        await East.Admin.Acls.AddAsync([staying[1]]);
+        await AwaitAclsAsync(East, staying);
+        var plan = await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --idle-seconds 0");
+        Assert.DoesNotContain("ACL to remove", plan);
+    }
+
+    private static Acl ReadGroup(string user, string group) => Read(user, group) with { Resource = AclResource.Group };
+
     private static Acl Read(string user, string topic) => new(AclResource.Topic, topic, $"User:{user}", AclOperation.Read);
 
     private static Task AwaitAclsAsync(Site site, params Acl[] expected) =>
         OperatedCluster.UntilAsync(async () => (await site.Admin.Acls.ListAsync()).ToHashSet().SetEquals(expected));
+
+    private Task<MirrorStatus> AwaitSynchronizationAsync()
+    {
+        var start = Stopwatch.GetTimestamp();
+        return new MirrorAdmin(West.Admin).WaitAsync(
+            "dr", status => status.IsSynchronizedWithin(status.GetMsSince(start)) ? null : "", _ => { }, default).WaitAsync(Polling.Limit);
+    }
 }

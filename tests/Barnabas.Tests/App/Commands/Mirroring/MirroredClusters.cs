@@ -4,6 +4,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Browsing;
+using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
@@ -124,6 +125,25 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
         await nodes.RestartAsync(1);
     }
 
+    /// <summary>Restarts the node after a power failure that has lost the batches of partition 0 from an offset on.</summary>
+    public async Task LoseRecordsAsync(string topic, long offset)
+    {
+        await nodes.KillAsync(1);
+        var segment = Directory.GetFiles(nodes.DataDirectory, $"{0:D20}.log", SearchOption.AllDirectories)
+            .Single(file => file.Contains($"{topic}-0", StringComparison.Ordinal));
+        var (bytes, length) = (File.ReadAllBytes(segment), 0);
+        while (RecordBatchHeader.TryRead(bytes.AsSpan(length), out var header) && header.BaseOffset < offset)
+        {
+            length += (int)header.SizeBytes;
+        }
+
+        File.WriteAllBytes(segment, bytes[..length]);
+        await nodes.RestartAsync(1);
+    }
+
+    public Task DeleteRecordsAsync(string topic, long before) =>
+        Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = before });
+
     public async ValueTask DisposeAsync()
     {
         await Admin.DisposeAsync();
@@ -170,6 +190,11 @@ public abstract class MirroredClusters : IAsyncLifetime
     }
 
     protected string At(string file) => Path.Join(_folder, file);
+
+    /// <summary>Returns the values in a file of saved records, each with the outcome of its transaction unless it committed.</summary>
+    protected IEnumerable<string> ReadTail(string file = "tail.jsonl") => File.ReadLines(At(file))
+        .Select(line => JsonDocument.Parse(line).RootElement)
+        .Select(row => $"{row.GetProperty("value")}{(row.TryGetProperty("transaction", out var outcome) ? $" {outcome}" : "")}");
 
     /// <summary>Creates a topic in east with two partitions, and the values a and b in the first.</summary>
     protected async Task CreateTopicAsync(string topic, string options = "")

@@ -12,6 +12,10 @@ public sealed class MirroredScheduleTests : MirroredClusters
 {
     private const string Later = "orders.later", Hour = "barnabas.delay.ms=3600000";
 
+    protected override KeyValuePair<string, string>[] Settings => [new("log.retention.check.interval.ms", "100")];
+
+    private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
+
     [Fact]
     public async Task Waiting_records_cancels_and_verdicts_survive_a_failover_a_failback_and_the_restored_standby()
     {
@@ -38,7 +42,7 @@ public sealed class MirroredScheduleTests : MirroredClusters
         await SendAsync(East, "unmirrored");
         await East.AssertAsync($"config set topic {Later} barnabas.schedule.delay.ms=0");
         await East.WaitForEndAsync("orders", 5);
-        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}", "saved 1 record");
+        await East.AssertAsync(Failback, "saved 1 record");
         var saved = JsonDocument.Parse(File.ReadAllText(At("tail.jsonl"))).RootElement;
         Assert.Equal($"{Later} unmirrored", $"{saved.GetProperty("topic")} {saved.GetProperty("value")}");
 
@@ -51,6 +55,57 @@ public sealed class MirroredScheduleTests : MirroredClusters
             await OperatedCluster.UntilAsync(async () =>
                 await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync() is [var left] && "outage"u8.SequenceEqual(left.Name));
         }
+    }
+
+    [Fact]
+    public async Task Failback_saves_each_unmirrored_record_once_after_the_old_source_has_carried_it()
+    {
+        await East.AssertAsync("topic create checks");
+        await CreateScheduleAsync("-c segment.ms=1 -c barnabas.schedule.check.topic=checks -c barnabas.schedule.check.after.ms=3600000");
+        await SendAsync(East, "mirrored", Hour);
+        await MirrorAsync(".*");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await SendAsync(East, "waiting", Hour);
+        await SendAsync(East, "held", "barnabas.action=hold", Hour);
+        await SendAsync(East, "committed", "barnabas.action=hold", Hour);
+        await SendAsync(East, "committed", "barnabas.action=commit");
+        var (partition, released) = (new TopicPartition(Later, 0), new List<string>());
+        var end = (await East.Admin.Topics.GetEndOffsetsAsync([partition]))[partition];
+        await OperatedCluster.UntilAsync(async () =>
+        {
+            released.Add($"released-{released.Count}");
+            await SendAsync(East, released[^1], "barnabas.delay.ms=0", $"padding={new string('x', 4_000)}");
+            return (await East.Admin.Topics.GetBeginningOffsetsAsync([partition]))[partition] >= end;
+        });
+        var expected = await ListWaitingAsync(East);
+
+        await East.AssertAsync(Failback);
+        Assert.Equal(released.Concat(["waiting", "held", "committed"]).Order(), ReadTail().Order());
+        File.WriteAllLines(At("later.jsonl"), File.ReadLines(At("tail.jsonl")).Where(line => !line.Contains("released-")));
+        await West.AssertAsync($"produce {Later} {At("later.jsonl")} -i jsonl --keep-partitions");
+        Assert.Equal(expected, await ListWaitingAsync(West));
+
+        static async Task<List<string>> ListWaitingAsync(Site site) =>
+        [
+            .. (await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync())
+                .Select(record => $"{Encoding.UTF8.GetString(record.Value!)} {record.State} {record.DueTime:O}")
+                .Where(line => !line.Contains("released-")).Order(),
+        ];
+    }
+
+    [Fact]
+    public async Task Failback_saves_a_release_whose_unmirrored_record_the_schedule_topic_no_longer_has()
+    {
+        await CreateScheduleAsync();
+        await MirrorAsync(".*");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await SendAsync(East, "trimmed");
+        await SendAsync(East, "kept");
+        await East.WaitForValuesAsync("orders", "a b trimmed kept");
+        await East.DeleteRecordsAsync(Later, 1);
+
+        await East.AssertAsync(Failback);
+        Assert.Equal(["kept", "trimmed"], ReadTail());
     }
 
     [Fact]
@@ -120,10 +175,9 @@ public sealed class MirroredScheduleTests : MirroredClusters
         var keys = "target delay.ms delay.max.ms check.after.ms check.interval.ms check.attempts".Split(' ');
         await West.AssertAsync($"config unset topic {Later} {string.Join(' ', keys.Select(key => $"barnabas.schedule.{key}"))}");
 
-        var failback = $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
-        var remedy = (await East.AssertAsync(failback, "only in this cluster", code: 1)).Split('\'')[^2];
+        var remedy = (await East.AssertAsync(Failback, "only in this cluster", code: 1)).Split('\'')[^2];
         await West.AssertAsync(remedy["barnabas ".Length..]);
-        await East.AssertAsync(failback);
+        await East.AssertAsync(Failback);
     }
 
     private static async Task SendAsync(Site site, string name, params string[] headers)
