@@ -19,6 +19,9 @@ public enum FailureKind : sbyte
 
     /// <summary>A replica's directory cannot be created, and the broker retries. The subject is the partition.</summary>
     Creation,
+
+    /// <summary>Dead letters cannot be written, and the broker retries. The subject is the share partition.</summary>
+    DeadLetter,
 }
 
 /// <summary>The failures of one kind and subject. Immutable.</summary>
@@ -43,7 +46,7 @@ public sealed class ContainedFailures(IClock? clock = null, Action<ContainedFail
     private const long LogIntervalUs = 60_000_000;
     private readonly Lock _lock = new();
     private readonly List<Entry> _entries = [];
-    private readonly long[] _counts = new long[(int)FailureKind.Creation + 1];
+    private readonly long[] _counts = new long[(int)FailureKind.DeadLetter + 1];
 
     private long NowUs => clock?.MonotonicUs ?? 0;
 
@@ -59,11 +62,7 @@ public sealed class ContainedFailures(IClock? clock = null, Action<ContainedFail
         ContainedFailure? logged = null;
         lock (_lock)
         {
-            _counts[(int)kind]++;
-            var entry = _entries.Find(known => known.Kind == kind && known.Subject == subject) ?? Add(kind, subject);
-            entry.Message = message.Length > MaxMessageLength ? message[..MaxMessageLength] : message;
-            entry.Count++;
-            entry.LatestUs = NowUs;
+            var entry = Update(kind, subject, message);
             if (entry.LatestUs >= entry.NextLogUs)
             {
                 entry.NextLogUs = entry.LatestUs + LogIntervalUs;
@@ -77,6 +76,24 @@ public sealed class ContainedFailures(IClock? clock = null, Action<ContainedFail
         }
     }
 
+    /// <summary>Records a failure that lasts until <see cref="Resolve"/>. The caller logs it.</summary>
+    public void Track(FailureKind kind, string subject, string message)
+    {
+        lock (_lock)
+        {
+            Update(kind, subject, message);
+        }
+    }
+
+    /// <summary>Forgets a failure that has ended. It stays counted.</summary>
+    public void Resolve(FailureKind kind, string subject)
+    {
+        lock (_lock)
+        {
+            _entries.RemoveAll(entry => entry.Kind == kind && entry.Subject == subject);
+        }
+    }
+
     /// <summary>Returns the number of failures of a kind since the node started.</summary>
     public long GetCount(FailureKind kind) => Volatile.Read(ref _counts[(int)kind]);
 
@@ -87,6 +104,16 @@ public sealed class ContainedFailures(IClock? clock = null, Action<ContainedFail
         {
             return _entries.ConvertAll(Describe);
         }
+    }
+
+    private Entry Update(FailureKind kind, string subject, string message)
+    {
+        _counts[(int)kind]++;
+        var entry = _entries.Find(known => known.Kind == kind && known.Subject == subject) ?? Add(kind, subject);
+        entry.Message = message.Length > MaxMessageLength ? message[..MaxMessageLength] : message;
+        entry.Count++;
+        entry.LatestUs = NowUs;
+        return entry;
     }
 
     private Entry Add(FailureKind kind, string subject)

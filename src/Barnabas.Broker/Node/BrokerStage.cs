@@ -85,7 +85,7 @@ internal sealed class BrokerStage
         _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
         _metricsConnections = new BrokerConnections(peers, FindAddress);
         Coordinators = new BrokerCoordinators(_dependencies);
-        Shares = new BrokerShares(_dependencies, Coordinators.ShareState, _coldReads, new BrokerConnections(peers, FindAddress));
+        Shares = new BrokerShares(_dependencies, Coordinators.ShareState, _coldReads, new BrokerConnections(peers, FindAddress), _failures);
         Statistics = new BrokerStatistics(new StatisticsSources(
             network.Listeners.Clients, Logs.Replicas.Table, Coordinators.Groups, _dependencies.Traffic,
             new RemoteLeaders(_metricsConnections), threads.Background, clock, dependencies.Log, _failures));

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Fetching;
@@ -18,8 +19,10 @@ namespace Barnabas.Broker.Shares;
 /// <param name="state">Reaches the share coordinators.</param>
 /// <param name="coldReads">Provides the loops that wait for the disk.</param>
 /// <param name="deadLetterBrokers">Dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</param>
+/// <param name="failures">Lists the dead letters that cannot be written.</param>
 internal sealed class BrokerShares(
-    BrokerStageDependencies broker, ShareStateClient state, ColdReads coldReads, BrokerConnections deadLetterBrokers)
+    BrokerStageDependencies broker, ShareStateClient state, ColdReads coldReads, BrokerConnections deadLetterBrokers,
+    ContainedFailures failures)
 {
     private readonly Lock _lock = new();
     private ShareShard[] _shards = [];
@@ -85,7 +88,7 @@ internal sealed class BrokerShares(
                     GetMaxStateBytes = image => broker.Live.GetLogConfig(image, SharePartitionKey.StateTopic).MaxMessageBytes,
                     SessionSlots = SessionSlots,
                     SendState = state.Send,
-                    WriteDeadLetters = new DeadLetterWriter(broker, deadLetterBrokers, () => _isStopped).Write,
+                    WriteDeadLetters = new DeadLetterWriter(broker, deadLetterBrokers, failures, () => _isStopped).Write,
                     RunInBackground = coldReads.Post,
                     LoadIntoPageCache = ColdReads.LoadIntoPageCache,
                     HasValidSession = broker.HasValidSession,

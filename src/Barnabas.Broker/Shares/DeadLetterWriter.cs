@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
@@ -13,10 +14,11 @@ namespace Barnabas.Broker.Shares;
 
 /// <summary>
 /// Writes the dead letters of share partitions with acks=all. As in Kafka, letters are dropped if their topic is not set up for them. While
-/// a valid topic is unavailable or rejects them, they are retried for as long as this broker leads their source. Owned by a background
-/// loop; any thread may call <see cref="Write"/>.
+/// a valid topic is unavailable or rejects them, they are retried for as long as their share partition is loaded, and are listed
+/// among the broker's failures. Owned by a background loop; any thread may call <see cref="Write"/>.
 /// </summary>
-internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerConnections brokers, Func<bool> isStopped)
+internal sealed class DeadLetterWriter(
+    BrokerStageDependencies broker, BrokerConnections brokers, ContainedFailures failures, Func<bool> isStopped)
 {
     private const string EnableKey = "errors.deadletterqueue.group.enable", PrefixKey = "errors.deadletterqueue.topic.name.prefix";
     private const string AutoCreateKey = "errors.deadletterqueue.auto.create.topics.enable";
@@ -43,8 +45,9 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
             job.Topic = ShareGroupSettings.From(image, broker.Config.Groups.Coordinator.Share, letters.GroupId).DeadLetterTopic;
         }
 
-        if (job.Batches.IsDone || job.Topic is not { } name || letters.Source.CheckLeader(-1) != ErrorCode.None)
+        if (job.Batches.IsDone || job.Topic is not { } name || letters.IsAbandoned() || letters.Source.CheckLeader(-1) != ErrorCode.None)
         {
+            EndRetries(job);
             job.Done(job.WrittenCount);
         }
         else if (FindProblem(image, name) is { } problem)
@@ -127,12 +130,17 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
 
         job.Batches.Advance();
         job.WrittenCount += batch.Count;
-        job.Failures = 0;
+        EndRetries(job);
         Continue(job);
     }
 
     private void RetryLater(Job job, string problem)
     {
+        if (job.Failures >= FirstReportedFailure)
+        {
+            failures.Track(FailureKind.DeadLetter, job.Subject, $"cannot write to the topic '{job.Topic}': {problem}");
+        }
+
         if (job.Failures % FailuresPerReport == FirstReportedFailure)
         {
             broker.Log.Warn("shares", $"dead letters of {job.Letters.Source.Partition} are waiting, because share group "
@@ -142,11 +150,22 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
         new LoopTimer(_loop, () => Continue(job)).Set(Math.Min(MaxBackoffMs, MinBackoffMs << Math.Min(job.Failures++, 10)));
     }
 
+    private void EndRetries(Job job)
+    {
+        if (job.Failures > FirstReportedFailure)
+        {
+            failures.Resolve(FailureKind.DeadLetter, job.Subject);
+        }
+
+        job.Failures = 0;
+    }
+
     private void Drop(Job job, string problem)
     {
         var letters = job.Letters;
         broker.Log.Error("shares", $"records of {letters.Source.Partition} are archived without dead letters, because share group "
             + $"'{letters.GroupId}' cannot use the topic '{job.Topic}': {problem}");
+        EndRetries(job);
         job.Done(job.WrittenCount);
     }
 
@@ -156,6 +175,8 @@ internal sealed class DeadLetterWriter(BrokerStageDependencies broker, BrokerCon
         public DeadLetters Letters => letters;
 
         public Action<long> Done => done;
+
+        public string Subject => $"share group {letters.GroupId} for {letters.Source.Partition}";
 
         public DeadLetterBatches Batches { get; } = new(letters);
 

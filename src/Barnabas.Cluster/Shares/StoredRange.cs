@@ -20,4 +20,8 @@ public enum DeliveryState : sbyte
 }
 
 /// <summary>Consecutive offsets with the same stored state, which Kafka calls a state batch. Both ends are inclusive. Immutable.</summary>
-public readonly record struct StoredRange(long FirstOffset, long LastOffset, DeliveryState State, short DeliveryCount);
+public readonly record struct StoredRange(long FirstOffset, long LastOffset, DeliveryState State, short DeliveryCount)
+{
+    /// <summary>Whether the range says nothing about its offsets, because they have never been delivered.</summary>
+    internal bool IsPlaceholder => State == DeliveryState.Available && DeliveryCount == 0;
+}

@@ -68,13 +68,17 @@ public sealed class DeadLetterTests : IAsyncLifetime
         faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.TopicAuthorizationFailed }, int.MaxValue);
         RejectAll("job");
         Polling.Until(() => ReadLog().Contains("TOPIC_AUTHORIZATION_FAILED", StringComparison.Ordinal));
+        Polling.Until(() => FindFailure()?.Contains("dead letters of share group g for jobs-0", StringComparison.Ordinal) == true);
         faults.Clear();
         Assert.Equal(["job"], ReadLetters(1));
+        Polling.Until(() => FindFailure() is null);
 
         await _admin.Acls.AddAsync([new(AclResource.Cluster, Acl.ClusterName, "User:node", AclOperation.ClusterAction)]);
         Polling.Until(() => Diagnose()?.Contains($"'barnabas acl add User:node Write topic:{Letters}'", StringComparison.Ordinal) == true);
         await _admin.Acls.AddAsync([new(AclResource.Topic, "dlq.", "User:node", AclOperation.Write) { IsPrefix = true }]);
         Polling.Until(() => Diagnose() is null);
+
+        string? FindFailure() => FailureDiagnosis.RunAsync(_admin, default).Result.Find(finding => finding.IsProblem)?.Message;
 
         string? Diagnose() => ShareGroupDiagnosis.CheckAsync(_admin, ["g"], default).Result.SingleOrDefault()?.Message;
     }

@@ -46,6 +46,9 @@ internal static class FailureDiagnosis
             FailureKind.Coordinator => new(
                 About, $"the coordinator of {subject} failed on broker {broker} {cause}: {check}. If that finds nothing, report a bug",
                 isRecent),
+            FailureKind.DeadLetter => new(
+                About, $"the dead letters of {subject} are waiting on broker {broker} {cause}: repair that topic, or give the group "
+                    + "another errors.deadletterqueue.topic.name. Their records stay unfinished until then"),
             _ => new(About, $"a request failed on broker {broker} in {subject} {cause}: report a bug with the broker's log", isRecent),
         };
     }

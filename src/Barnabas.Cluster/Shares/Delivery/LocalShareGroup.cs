@@ -58,7 +58,16 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
     public ShareSession? FindSession(string memberId) => _sessions.GetValueOrDefault(memberId);
 
     /// <summary>Adds a session, for which the caller has taken a slot.</summary>
-    public ShareSession AddSession(string memberId) => _sessions[memberId] = new ShareSession(this, memberId);
+    public ShareSession AddSession(string memberId)
+    {
+        var session = _sessions[memberId] = new ShareSession(this, memberId);
+        foreach (var partition in _sessions.Count == 1 ? _partitions.Values.ToArray() : [])
+        {
+            partition.Revalidate();
+        }
+
+        return session;
+    }
 
     /// <summary>Ends a session and releases its records.</summary>
     public void Close(ShareSession session)

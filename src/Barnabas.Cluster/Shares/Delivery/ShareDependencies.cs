@@ -10,7 +10,14 @@ namespace Barnabas.Cluster.Shares.Delivery;
 public readonly record struct DeadLetterRange(long FirstOffset, long LastOffset, short DeliveryCount, bool IsRejected);
 
 /// <summary>The dead letters of one share partition, in offset order. Immutable.</summary>
-public sealed record DeadLetters(string GroupId, Replica Source, ShareGroupSettings Settings, IReadOnlyList<DeadLetterRange> Ranges);
+/// <param name="GroupId">The share group.</param>
+/// <param name="Source">The replica that has the records.</param>
+/// <param name="Settings">The group's settings.</param>
+/// <param name="Ranges">The records.</param>
+/// <param name="IsAbandoned">Returns, on any thread, whether the share partition is closed. Its next load writes the letters that its
+/// state still requires.</param>
+public sealed record DeadLetters(
+    string GroupId, Replica Source, ShareGroupSettings Settings, IReadOnlyList<DeadLetterRange> Ranges, Func<bool> IsAbandoned);
 
 /// <summary>What the share partitions and share sessions of a broker depend on. Immutable; any thread may call the delegates.</summary>
 public sealed record ShareDependencies

@@ -27,6 +27,7 @@ internal sealed class SharePartition
     private DeliveryCounts _counts;
     private int _stateEpoch, _latestLeaderEpoch;
     private bool _hasChanges, _isWriting, _isWritingDeadLetters, _mustStoreStart;
+    private volatile bool _isClosed;
 
     public SharePartition(LocalShareGroup group, Replica replica)
     {
@@ -43,8 +44,8 @@ internal sealed class SharePartition
 
     public Replica Replica { get; }
 
-    /// <summary>The leader epoch with which the state was read, and is written.</summary>
-    public int LeaderEpoch { get; }
+    /// <summary>The leader epoch with which the state was last read, and is written.</summary>
+    public int LeaderEpoch { get; private set; }
 
     public SharePartitionWaiters Waiters { get; }
 
@@ -70,7 +71,7 @@ internal sealed class SharePartition
     /// <summary>Installs the loaded state.</summary>
     /// <param name="state">The stored state.</param>
     /// <param name="startOffset">Its start offset, or the one that the reset policy has selected.</param>
-    /// <param name="mustStoreStart">Whether another load would select a later offset, and thereby skip records. The start offset is then
+    /// <param name="mustStoreStart">Whether another load could skip records unless this leader has stored the start offset. It is then
     /// stored immediately, and nothing is delivered before that.</param>
     public void OnLoaded(ShareStateResult state, long startOffset, bool mustStoreStart)
     {
@@ -111,7 +112,7 @@ internal sealed class SharePartition
     public void Close(ShareError error)
     {
         Check.That(Failure is null);
-        (Failure, _records) = (error, null);
+        (Failure, _records, _isClosed) = (error, null, true);
         Loop.Timers.Cancel(_timer);
         _writeRetry.Cancel();
         _group.OnClosed(this);
@@ -175,6 +176,19 @@ internal sealed class SharePartition
         }
 
         Advance(isTimerDue: true);
+    }
+
+    /// <summary>
+    /// Called when the group has a session again. If dead letters have kept this object loaded, an administrator may have reset the state
+    /// meanwhile. Delivery then waits for a write, which the coordinator fences after a reset.
+    /// </summary>
+    public void Revalidate()
+    {
+        if (_isWritingDeadLetters)
+        {
+            (_hasChanges, _mustStoreStart) = (true, true);
+            Advance();
+        }
     }
 
     /// <summary>Returns null unless the partition is loaded.</summary>
@@ -344,12 +358,43 @@ internal sealed class SharePartition
         var request = new ShareStateRequest(ApiKey.WriteShareGroupState, Key)
         {
             StateEpoch = _stateEpoch,
-            LeaderEpoch = LeaderEpoch,
+            LeaderEpoch = _latestLeaderEpoch,
             StartOffset = records.StartOffset,
             Ranges = records.BeginWrite(),
             DeliveryCompleteCount = records.CountFinished(),
         };
-        Dependencies.SendState(request, result => Loop.Post(new ActionTask(() => OnWritten(result))));
+
+        // In the epoch 0, only a range distinguishes a leader's start offset, which a later load checks for lost records, from an
+        // administrator's.
+        if (request is { LeaderEpoch: 0, StartOffset: > 0 and var start, Ranges.Count: 0 })
+        {
+            request = request with { Ranges = [new StoredRange(start, start, DeliveryState.Available, 0)] };
+        }
+
+        Send(request);
+    }
+
+    private void Send(ShareStateRequest write)
+    {
+        if (write.LeaderEpoch == LeaderEpoch)
+        {
+            Dependencies.SendState(write, result => Loop.Post(new ActionTask(() => OnWritten(result))));
+            return;
+        }
+
+        // A later load discards the state of records after the stored epoch, and only a read stores an epoch.
+        Dependencies.SendState(ShareStateRequest.Read(Key, write.LeaderEpoch), result => Loop.Post(new ActionTask(() =>
+        {
+            if (result.Error == ErrorCode.None)
+            {
+                LeaderEpoch = write.LeaderEpoch;
+                Send(write);
+            }
+            else
+            {
+                OnWritten(result);
+            }
+        })));
     }
 
     private void OnWritten(ShareStateResult result)
@@ -406,7 +451,7 @@ internal sealed class SharePartition
             _isWritingDeadLetters = true;
             var count = letters.Sum(range => range.LastOffset - range.FirstOffset + 1);
             Dependencies.WriteDeadLetters(
-                new DeadLetters(Key.GroupId, Replica, _group.Settings, letters),
+                new DeadLetters(Key.GroupId, Replica, _group.Settings, letters, IsAbandoned: () => _isClosed),
                 written => Loop.Post(new ActionTask(() => OnDeadLettersWritten(written, count - written))));
         }
     }

@@ -17,6 +17,7 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     private const int RetryMs = 100;
 
     private long? _latestOffset;
+    private bool _needsPlaceholder;
 
     private Loop Loop => group.Shard.Loop;
 
@@ -37,10 +38,14 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     private void Read(LeaderTerm term, int storedEpoch) =>
         Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), state =>
         {
-            // Earlier leaders can have delivered only the records that this leader had at its election. The log may have grown since, so
-            // its end does not reveal a loss. An offset that an administrator has set has the epoch 0 and no ranges, and may be later.
-            var isFromEarlierLeader = storedEpoch < term.FirstEpoch && (storedEpoch > 0 || state.Ranges.Count > 0);
-            var endOffset = isFromEarlierLeader ? term.StartOffset : partition.Replica.View.LogEndOffset;
+            // An earlier leader can have delivered only the records that its successor had. The log may have grown since, so its end
+            // does not reveal a loss. An offset that an administrator has set has the epoch 0 and no ranges, and may be later.
+            var isFromLeader = storedEpoch > 0 || state.Ranges.Count > 0;
+            var endOffset = isFromLeader && storedEpoch < term.FirstEpoch
+                ? FindSuccessorStart(term, storedEpoch)
+                : partition.Replica.View.LogEndOffset;
+            _needsPlaceholder = !isFromLeader && partition.LeaderEpoch == 0 && state.StartOffset > 0;
+            state = state with { Ranges = [.. state.Ranges.Where(range => !range.IsPlaceholder)] };
             if (state.StartOffset > endOffset || state.Ranges.Any(range => range.LastOffset >= endOffset))
             {
                 Truncate(state, endOffset);
@@ -50,6 +55,24 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                 SelectStart(state);
             }
         });
+
+    /// <summary>Returns the log end offset at the first known election after a leader epoch.</summary>
+    private long FindSuccessorStart(LeaderTerm term, int epoch)
+    {
+        // A reassignment starts the next epoch without an election, and Kafka and earlier versions keep storing the previous epoch then.
+        // Only a gap proves a restart or another leader.
+        foreach (var entry in partition.Replica.View.Epochs.Entries)
+        {
+            if (entry.Epoch > epoch + 1)
+            {
+                return Math.Min(entry.StartOffset, term.StartOffset);
+            }
+
+            epoch = Math.Max(epoch, entry.Epoch);
+        }
+
+        return term.StartOffset;
+    }
 
     // A write can neither lower the start offset nor remove a range, so the state is initialized again.
     private void Truncate(ShareStateResult state, long endOffset)
@@ -73,9 +96,9 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. The log "
             + "has lost records, or the start offset was set too high. The group receives the records from that offset on.");
 
-        // The read stores this leader's epoch again, which the initialization has reset.
+        // The read stores this leader's epoch again, which the initialization has reset. Ranges must not be stored without it.
         Send(ShareStateRequest.Initialize(partition.Key, kept.StateEpoch, kept.StartOffset), _ =>
-            Send(write, _ => Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), _ => SelectStart(kept))));
+            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), _ => Send(write, _ => SelectStart(kept))));
     }
 
     private void SelectStart(ShareStateResult state)
@@ -84,7 +107,7 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         if (state.StartOffset >= 0 || settings.OffsetReset == ShareOffsetReset.Earliest)
         {
             var startOffset = state.StartOffset >= 0 ? state.StartOffset : partition.Replica.View.LogStartOffset;
-            partition.OnLoaded(state, startOffset, mustStoreStart: false);
+            partition.OnLoaded(state, startOffset, mustStoreStart: _needsPlaceholder);
         }
         else if (FindLatestOffset() is not { } latestOffset)
         {

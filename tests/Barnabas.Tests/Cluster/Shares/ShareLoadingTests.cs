@@ -27,7 +27,7 @@ public sealed class ShareLoadingTests
             share.Resume();
         }
 
-        Assert.Equal("4: ", share.Stored);
+        Assert.Equal("4: 4-4 Available#0", share.Stored);
         Assert.Equal("4-4#1", share.Fetch("a").Result);
     }
 
@@ -56,6 +56,68 @@ public sealed class ShareLoadingTests
         share.ChangeLeader(share.Topic, isLeader: true);
         Assert.Equal(expected, share.Fetch("a").Result);
         Assert.Single(share.Reports);
+    }
+
+    [Fact]
+    public void State_of_lost_records_is_discarded_after_further_elections()
+    {
+        using var share = new ShareFixture();
+        Store(share, 10, new StoredRange(10, 10, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        share.ChangeLeader(share.Topic, isLeader: true);
+        Assert.Equal("4-19#1", share.Fetch("a").Result);
+    }
+
+    // With the second epoch change, the log's epochs have a gap, as they have after a restart.
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void State_that_one_leader_stored_over_several_epochs_is_kept_by_the_next_leader(int changes)
+    {
+        using var share = new ShareFixture();
+        share.Fetch("a");
+        for (var i = 0; i < changes; i++)
+        {
+            share.ChangeLeader(share.Topic, isLeader: true, epochs: 1);
+            share.Fetch("a", maxWaitMs: 0);
+        }
+
+        share.Append(4);
+        share.Fetch("a");
+        Assert.Equal("", share.Acknowledge("a", 0, 6, AcknowledgeType.Accept).Result);
+        share.ChangeLeader(share.Topic, isLeader: true);
+        Assert.Equal("7-7#1", share.Fetch("a").Result);
+        Assert.Empty(share.Reports);
+    }
+
+    [Fact]
+    public void State_of_a_leader_that_kept_its_first_epoch_is_kept()
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true, epochs: 1);
+        share.Append(4);
+        Store(share, 0, new StoredRange(0, 6, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        Assert.Equal("7-7#1", share.Fetch("a").Result);
+    }
+
+    [Fact]
+    public void Seek_takes_effect_while_a_dead_letter_is_retried()
+    {
+        using var share = new ShareFixture();
+        share.EnableDeadLetters();
+        share.Fetch("a");
+        share.Acknowledge("a", [new(0, 0, AcknowledgeType.Reject), new(1, 3, AcknowledgeType.Accept)]);
+        share.Disconnect("a");
+        share.Append(1);
+        Assert.Equal("4-4#1", share.Fetch("a").Result);
+        share.Disconnect("a");
+        Assert.Single(share.Letters);
+
+        share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 2, startOffset: 1));
+        Assert.Equal("NotLeaderOrFollower", share.Fetch("a").Result);
+        Assert.Equal("1-4#1", share.Fetch("a").Result);
+        Assert.True(share.Letters.Dequeue().Letters.IsAbandoned());
     }
 
     [Fact]

@@ -240,7 +240,7 @@ public sealed class SharePartitionTests : IDisposable
         _share.Append(4);
         _share.Logs.OnShard(() => _share.Topic.DeleteRecords(8));
         Assert.Null(_share.Fetch("b").Result);
-        Assert.Equal(("8: ", 0), (_share.Stored, _share.Lag));
+        Assert.Equal(("8: 8-8 Available#0", 0), (_share.Stored, _share.Lag));
         Assert.Equal("", _share.Acknowledge("a", 0, 3, Release).Result);
     }
 
@@ -294,7 +294,7 @@ public sealed class SharePartitionTests : IDisposable
     {
         using var share = new ShareFixture(startOffset: -1);
         var waiting = share.Fetch("a");
-        Assert.Equal("4: ", share.Stored);
+        Assert.Equal("4: 4-4 Available#0", share.Stored);
         share.Append(2);
         Assert.Equal("4-5#1", waiting.Result);
         share.ChangeLeader(share.Topic, isLeader: true);
