@@ -85,6 +85,7 @@ public sealed class ScheduleAdmin
         var scheduleConfig = await FindConfigAsync(topic.Name, cancellationToken).ConfigureAwait(false);
         var targetConfig = await FindConfigAsync(topic.Target, cancellationToken).ConfigureAwait(false);
         return [.. TargetComparison.CompareDurability(schedule, scheduleConfig, target, targetConfig)
+            .Append(TargetComparison.ExplainUnreadable(topic.Name, targetConfig))
             .Prepend(TargetComparison.ComparePartitions(schedule, target)).OfType<string>()];
     }
 

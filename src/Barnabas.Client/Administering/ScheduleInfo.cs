@@ -74,4 +74,7 @@ public sealed record ScheduledRecord(TopicPartition Partition, long Offset, Sche
 
     /// <summary>The headers that the producer sent, in order, including the time and action headers.</summary>
     public IReadOnlyList<KeyValuePair<string, byte[]?>> Headers { get; init; } = [];
+
+    /// <summary>Whether the record is a half message that is not known to be committed.</summary>
+    internal bool IsUndecided { get; init; }
 }

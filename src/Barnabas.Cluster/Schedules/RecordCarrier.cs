@@ -42,7 +42,13 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
         }));
     }
 
-    private static ScheduleEntry Park(in ScheduleEntry entry) => entry with { Traits = ScheduleTraits.Parked };
+    private static ScheduleEntry Park(in ScheduleEntry entry) => entry with
+    {
+        // The action of a record with invalid headers has had no effect, so that record may be a half message without being held.
+        Traits = (entry.Traits & (ScheduleTraits.Held | ScheduleTraits.Undeliverable)) == 0
+            ? ScheduleTraits.Parked | ScheduleTraits.Decided
+            : ScheduleTraits.Parked,
+    };
 
     /// <summary>
     /// Returns false if an uncommitted action names the record. Its copy would follow that action in the log, and a replay that starts

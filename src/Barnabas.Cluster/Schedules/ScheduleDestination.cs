@@ -18,7 +18,7 @@ public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
         partition.Isr.Length >= Math.Min(Config.MinInsyncReplicas, partition.Replicas.Length);
 
     /// <summary>Returns the limits within which the topic accepts any content.</summary>
-    internal DestinationLimits GetSafeLimits(bool isCheck) => GetLimits(isCheck).WithCodecMargin(Compression);
+    internal DestinationLimits GetSafeLimits(bool isCheck) => GetLimits(isCheck).WithCodecMargin();
 
     /// <summary>Returns the limits beyond which records are parked without an attempt.</summary>
     internal DestinationLimits GetLimits(bool isCheck)
@@ -28,6 +28,9 @@ public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
             Topic.Name,
             Compression == CompressionType.None ? maxBytes : Math.Min(maxBytes, Config.MaxDecompressedMessageBytes),
             (Config.Cleanup & CleanupPolicy.Compact) != 0,
-            isCheck);
+            isCheck)
+        {
+            Codec = Compression, CodecLevel = Config.StoredCompressionLevel,
+        };
     }
 }

@@ -125,7 +125,7 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
     }
 
     private DestinationLimits? FindLimits(string? topic, bool isCheck) =>
-        topic is not null && dependencies.FindDestination(topic) is { } destination ? destination.GetSafeLimits(isCheck) : null;
+        topic is not null && dependencies.FindDestination(topic) is { } destination ? destination.GetLimits(isCheck) : null;
 
     private void StopLeading()
     {

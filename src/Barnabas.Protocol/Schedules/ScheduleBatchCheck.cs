@@ -28,8 +28,8 @@ public static class ScheduleBatchCheck
             var isHold = parsed.Action == ScheduleAction.Hold;
             (hasHold, hasDeliverable) = (hasHold || isHold, hasDeliverable || parsed.IsDeliverable);
             var error = parsed.Error ?? CheckSettings(parsed, settings, nowMs)
-                ?? (parsed.IsDeliverable ? CheckLimits(target, parsed.PayloadBytes, record.Key.HasValue) : null)
-                ?? (isHold ? CheckLimits(checkTopic, parsed.PayloadBytes, record.Key.HasValue) : null);
+                ?? (parsed.IsDeliverable ? CheckLimits(target, record, parsed.PayloadBytes) : null)
+                ?? (isHold ? CheckLimits(checkTopic, record, parsed.PayloadBytes) : null);
             if (error is not null)
             {
                 (errors ??= new RecordErrors()).AddInvalid(records.Index - 1, error);
@@ -61,9 +61,20 @@ public static class ScheduleBatchCheck
             ? $"the delay of {delayMs} ms exceeds {ScheduleSettings.MaxDelayKey}, which is {settings.MaxDelayMs}"
         : null;
 
-    private static string? CheckLimits(DestinationLimits? destination, int payloadBytes, bool hasKey) =>
-        destination is not { } limits || limits.Accepts(payloadBytes, hasKey) ? null
-        : payloadBytes > limits.MaxPayloadBytes
-            ? $"the record has {payloadBytes} bytes, but max.message.bytes of topic {limits.Topic} leaves room for {limits.MaxPayloadBytes}"
-        : $"the record needs a key, because topic {limits.Topic} is compacted";
+    private static string? CheckLimits(DestinationLimits? destination, Record record, int payloadBytes)
+    {
+        if (destination is not { } limits)
+        {
+            return null;
+        }
+
+        // Whether a record within the codec's margin fits depends on its content. Only those few records are compressed here.
+        var safeBytes = limits.WithCodecMargin().MaxPayloadBytes;
+        if (payloadBytes > safeBytes && (payloadBytes > limits.MaxPayloadBytes || !limits.FitsCompressed(record)))
+        {
+            return $"the record has {payloadBytes} bytes, but max.message.bytes of topic {limits.Topic} leaves room for {safeBytes}";
+        }
+
+        return limits.KeysRequired && !record.Key.HasValue ? $"the record needs a key, because topic {limits.Topic} is compacted" : null;
+    }
 }

@@ -19,6 +19,11 @@ public enum ScheduleTraits : byte
 
     /// <summary>The record has a key, which a compacted topic requires.</summary>
     HasKey = 8,
+
+    /// <summary>
+    /// The record is parked only because the target rejects it: it was never held, or has been committed. Earlier versions do not set it.
+    /// </summary>
+    Decided = 16,
 }
 
 /// <summary>The place of a record in a schedule partition. It is the same on every replica.</summary>

@@ -4,6 +4,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
+using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Scheduling;
@@ -27,9 +28,16 @@ internal static class ScheduleActionCommand
             Description = $"The name of the records: their {ScheduleHeaders.Id} header, or else their key",
             Arity = isVerdict ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
         };
-        var parked = new Option<bool>("--parked") { Description = "All parked records, instead of the records that have a name" };
+        var parked = new Option<bool>("--parked")
+        {
+            Description = "All parked records that the target has rejected, instead of the records that have a name",
+        };
+        var undecided = new Option<bool>("--include-undecided")
+        {
+            Description = "With --parked, also the parked half messages that have no outcome",
+        };
         var execute = AdminCommand.CreateExecuteOption();
-        Symbol[] symbols = isVerdict ? [topic, id, parked, execute] : [topic, id, execute];
+        Symbol[] symbols = isVerdict ? [topic, id, parked, undecided, execute] : [topic, id, execute];
         return AdminCommand.Create(action, description, symbols, async (admin, parsed, token) =>
         {
             if (isVerdict && parsed.GetValue(parked) == (parsed.GetValue(id) is not null))
@@ -39,8 +47,14 @@ internal static class ScheduleActionCommand
 
             if (parsed.GetValue(id) is null)
             {
-                await ResolveParkedAsync(admin, parsed, parsed.GetValue(topic)!, action, execute, token).ConfigureAwait(false);
+                await ResolveParkedAsync(admin, parsed, parsed.GetValue(topic)!, action, parsed.GetValue(undecided), execute, token)
+                    .ConfigureAwait(false);
                 return;
+            }
+
+            if (isVerdict && parsed.GetValue(undecided))
+            {
+                throw new ArgumentException("--include-undecided needs --parked");
             }
 
             var name = parsed.GetValue(id) is { Length: > 0 } text ? text
@@ -70,19 +84,21 @@ internal static class ScheduleActionCommand
     }
 
     private static async Task ResolveParkedAsync(
-        Admin admin, ParseResult parsed, string topic, string action, Option<bool> execute, CancellationToken token)
+        Admin admin, ParseResult parsed, string topic, string action, bool includesUndecided, Option<bool> execute, CancellationToken token)
     {
         await ScheduleLookup.FindAsync(admin, topic, token).ConfigureAwait(false);
-        var plan = await ParkedRecordPlan.CreateAsync(admin, topic, MaxPlanRows, token).ConfigureAwait(false);
-        if (plan.UnansweredCount > 0)
+        var plan = await ParkedRecordPlan.CreateAsync(admin, topic, includesUndecided, MaxPlanRows, token).ConfigureAwait(false);
+        if (plan.UndecidedCount > 0)
         {
-            ErrorOutput.Report($"the {action} includes {RecordSender.FormatCount(plan.UnansweredCount)} whose checks got no outcome");
+            var records = $"{Plural.Format(plan.UndecidedCount, "half message")} without an outcome";
+            ErrorOutput.Report(includesUndecided ? $"the {action} includes {records}"
+                : $"the {action} omits {records}; commit or roll back each by its name, or add --include-undecided");
         }
 
         if (plan.SkippedCount > 0)
         {
-            ErrorOutput.Report($"the {action} omits {RecordSender.FormatCount(plan.SkippedCount)} with the name of a held record, which it "
-                + "would reach too; repeat the command when the held records have an outcome");
+            ErrorOutput.Report($"the {action} omits {RecordSender.FormatCount(plan.SkippedCount)} with the name of a half message, "
+                + "which it would reach too; repeat the command when the half messages have an outcome");
         }
 
         if (await AdminCommand.ConfirmAsync(admin, parsed, plan.Table, execute, token).ConfigureAwait(false))

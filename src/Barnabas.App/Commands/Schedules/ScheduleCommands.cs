@@ -3,9 +3,11 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
+using Barnabas.Base;
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Schedules;
 using Barnabas.Client.Browsing;
 using Barnabas.Protocol.Schedules;
 
@@ -63,6 +65,11 @@ internal static class ScheduleCommands
             {
                 var differences = await admin.Schedules.CompareWithTargetAsync(schedule, token).ConfigureAwait(false);
                 differences.ForEach(text => ErrorOutput.Report(text));
+            }
+            else if (await admin.Schedules.FindConfigAsync(schedule.Target, token).ConfigureAwait(false)
+                is { Error: ErrorCode.TopicAuthorizationFailed } denied)
+            {
+                ErrorOutput.Report(TargetComparison.ExplainUnreadable(schedule.Name, denied)!);
             }
         });
     }

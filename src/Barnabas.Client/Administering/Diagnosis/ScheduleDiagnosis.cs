@@ -105,10 +105,16 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
 
         foreach (var topic in partitions.Where(partition => !_backlogs.ContainsKey(partition)).GroupBy(partition => partition.Topic))
         {
-            var reason = failures.GetValueOrDefault(topic.Key) ?? $"reading took more than {ReadTimeLimit.TotalSeconds} seconds; run "
+            var names = FormatPartitions(topic.Key, [.. topic.Select(each => each.Partition)]);
+            if (failures.TryGetValue(topic.Key, out var failure))
+            {
+                _findings.Add(Finding.Unknown(About, $"overdue and parked records were not checked in {names}: {failure}"));
+                continue;
+            }
+
+            var reason = $"reading took more than {ReadTimeLimit.TotalSeconds} seconds; run "
                 + $"'barnabas schedule list {topic.Key} -n 10', or see the metrics barnabas_schedule_overdue_seconds and "
                 + "barnabas_schedule_parked";
-            var names = FormatPartitions(topic.Key, [.. topic.Select(each => each.Partition)]);
             _findings.Add(new(About, $"overdue and parked records were not checked in {names}: {reason}", IsProblem: false));
         }
     }
@@ -119,6 +125,11 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         if (topic.Partitions.Count < target.Partitions.Count)
         {
             _findings.Add(new(About, TargetComparison.ComparePartitions(topic, target)!));
+        }
+
+        if (TargetComparison.ExplainUnreadable(topic.Name, targetConfig) is { } reason)
+        {
+            _findings.Add(Finding.Unknown(About, reason));
         }
 
         var weaknesses = TargetComparison.CompareDurability(topic, config, target, targetConfig);
@@ -158,8 +169,9 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         if (GetBacklogs(topic).Sum(backlog => (long)backlog.Parked) is > 0 and var parked)
         {
             _findings.Add(new(About, $"{topic.Name} has {parked} parked record{(parked == 1 ? "" : "s")}, for which no check got an "
-                + $"outcome or which the target rejects: list them with 'barnabas schedule list {topic.Name} --state parked', and resolve "
-                + "them with 'barnabas schedule commit' or 'barnabas schedule rollback', by name or all with --parked"));
+                + $"outcome or which the target rejects: list them with 'barnabas schedule list {topic.Name} --state parked'. "
+                + "Commit or roll back each half message by its name. After repairing the target, release the others with "
+                + new ShellCommand("schedule commit", topic.Name).WithFlag("--parked")));
         }
     }
 

@@ -34,6 +34,8 @@ internal sealed class ListedEntry(ScheduleLog log, ScheduleEntry entry)
         {
             Name = parsed.Name.ToArray(), Checks = entry.Attempts, Key = record.Key.ToArray(), Value = record.Value.ToArray(),
             Headers = headers,
+            IsUndecided = entry.AwaitsOutcome && (entry.Traits & ScheduleTraits.Decided) == 0
+                && headers.Exists(header => header.Key == ScheduleHeaders.Action && Ascii.Equals(header.Value, ScheduleHeaders.Hold)),
         };
     }
 }

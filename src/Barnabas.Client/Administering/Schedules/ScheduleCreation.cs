@@ -22,7 +22,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
             await ValidateAsync(existing).ConfigureAwait(false);
             var target = await FindOrCreateAsync(new NewTopic(schedule.Target)).ConfigureAwait(false);
             var (partitions, replicas) = (target.Partitions.Count, TargetComparison.CountReplicas(target));
-            var targetConfig = await new ScheduleAdmin(calls).FindConfigAsync(schedule.Target, cancellationToken).ConfigureAwait(false);
+            var targetConfig = await WaitForAsync($"topic '{schedule.Target}'", FindTargetConfigAsync).ConfigureAwait(false);
             var durability = targetConfig.Durability.Where(setting => setting.Value.IsOverride)
                 .ToDictionary(setting => setting.Key, setting => setting.Value.Value);
             if (schedule.CheckTopic is { } checkTopic)
@@ -74,6 +74,12 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
         {
             return null;
         }
+    }
+
+    private async Task<ScheduleTopicConfig?> FindTargetConfigAsync()
+    {
+        var config = await new ScheduleAdmin(calls).FindConfigAsync(schedule.Target, cancellationToken).ConfigureAwait(false);
+        return config.Error == ErrorCode.UnknownTopicOrPartition ? null : config;
     }
 
     private async Task<TopicInfo> FindOrCreateAsync(NewTopic topic)
@@ -150,8 +156,10 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
             await _topics.SetPartitionCountAsync(schedule.Name, partitions, cancellationToken).ConfigureAwait(false);
         }
 
-        // The topic's own overrides are deliberate.
-        foreach (var (key, value) in durability.Where(setting => !config.Durability.GetValueOrDefault(setting.Key).IsOverride))
+        // The topic's own overrides are deliberate, and its waiting records must not become less durable than they are.
+        var copied = durability.Where(setting => !config.Durability.TryGetValue(setting.Key, out var own)
+            || (!own.IsOverride && !TargetComparison.IsWeaker(setting.Key, setting.Value, own.Value))).ToDictionary();
+        foreach (var (key, value) in copied)
         {
             _configs[key] = value;
         }
@@ -160,7 +168,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
         await WaitForAsync($"the settings of '{schedule.Name}'", async () =>
         {
             var stored = await ReadConfigAsync().ConfigureAwait(false);
-            return durability.Keys.All(key => stored.Durability.GetValueOrDefault(key).IsOverride) ? stored.Settings : null;
+            return copied.Keys.All(key => stored.Durability.GetValueOrDefault(key).IsOverride) ? stored.Settings : null;
         }).ConfigureAwait(false);
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Base;
 
 namespace Barnabas.Client.Administering.Schedules;
 
@@ -56,10 +57,19 @@ internal static class TargetComparison
         }
     }
 
+    /// <summary>Returns why the durability settings of a topic cannot be compared with those of its target, or null.</summary>
+    public static string? ExplainUnreadable(string schedule, ScheduleTopicConfig targetConfig) => targetConfig.Error == ErrorCode.None
+        ? null
+        : $"{schedule} may be less durable than its target, whose configuration cannot be read: "
+            + (targetConfig.Error == ErrorCode.TopicAuthorizationFailed
+                ? $"that needs DescribeConfigs on topic:{targetConfig.Topic}"
+                : targetConfig.Error.ProtocolName());
+
     /// <summary>Returns the lowest replica count of a topic's partitions.</summary>
     public static int CountReplicas(TopicInfo topic) => topic.Partitions.Min(partition => partition.Replicas.Count);
 
-    private static bool IsWeaker(string key, string value, string other) =>
+    /// <summary>Returns whether a value of one of the <see cref="DurabilityKeys"/> survives fewer failures than another.</summary>
+    public static bool IsWeaker(string key, string value, string other) =>
         IsHigherBetter[key] ? ToNumber(value) < ToNumber(other) : ToNumber(value) > ToNumber(other);
 
     private static long? ToNumber(string value)

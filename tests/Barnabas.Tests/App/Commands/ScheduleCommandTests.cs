@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Barnabas.Broker;
 using Barnabas.Client;
@@ -90,6 +91,51 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         Assert.Contains(remedies[0], await _shell.SucceedAsync("schedule create safe.later --target safe"));
         await _shell.SucceedAsync(remedies[0]);
         await Polling.Until(() => findings.Count == 0, async Task () => findings = await new ScheduleDiagnosis(admin, default).RunAsync());
+    }
+
+    [Fact]
+    public async Task Repeated_creation_copies_only_the_settings_that_are_more_durable()
+    {
+        await _shell.SucceedAsync("config set broker all min.insync.replicas=2");
+        await _shell.SucceedAsync(
+            "config set topic orders min.insync.replicas=1 unclean.leader.election.enable=true barnabas.flush.on.ack=true");
+        await _shell.SucceedAsync("schedule create orders.later --target orders");
+        await using var admin = _shell.CreateAdmin();
+        var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic("orders.later"));
+        Assert.Superset(
+            new HashSet<string> { "min.insync.replicas=2", "unclean.leader.election.enable=false", "barnabas.flush.on.ack=true" },
+            settings.Select(each => $"{each.Name}={each.Value}").ToHashSet());
+    }
+
+    [Theory]
+    [InlineData("commit"), InlineData("rollback")]
+    [Trait("Category", "Slow")]
+    public async Task Action_for_all_parked_records_omits_half_messages_without_an_outcome(string action)
+    {
+        // The first message is parked before any check, because the check topic needs a key. The second is committed, and then rejected.
+        await using var admin = _shell.CreateAdmin();
+        var hold = $"produce orders.later {_shell.Save("v")} -p 0 -H barnabas.action=hold -H barnabas.delay.ms=0";
+        await _shell.SucceedAsync("config set topic orders.later barnabas.schedule.check.after.ms=3600000");
+        await _shell.SucceedAsync($"{hold} -H barnabas.id=undecided");
+        await _shell.SucceedAsync($"{hold} -H barnabas.id=committed");
+        await _shell.SucceedAsync("config set topic orders cleanup.policy=compact");
+        await _shell.SucceedAsync("config set topic orders.checks cleanup.policy=compact");
+        await _shell.SucceedAsync("schedule commit orders.later committed --execute");
+        await _shell.SucceedAsync("config set topic orders.later barnabas.schedule.check.after.ms=0");
+        await WaitForParkedAsync("committed", "undecided");
+        await _shell.SucceedAsync("config set topic orders cleanup.policy=delete");
+
+        var output = await _shell.SucceedAsync($"schedule {action} orders.later --parked --execute");
+        Assert.Contains("it matched 1 record", output);
+        Assert.Contains("--include-undecided", output);
+        await WaitForParkedAsync("undecided");
+        output = await _shell.SucceedAsync($"schedule {action} orders.later --parked --include-undecided --execute");
+        Assert.Contains("it matched 1 record", output);
+        await WaitForParkedAsync();
+
+        Task WaitForParkedAsync(params string[] names) => OperatedCluster.UntilAsync(async () =>
+            (await admin.Schedules.ListRecordsAsync("orders.later", new() { State = ScheduledRecordState.Parked }).ToListAsync())
+                .Select(record => Encoding.UTF8.GetString(record.Name!)).Order().SequenceEqual(names));
     }
 
     [Fact]
@@ -229,6 +275,16 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         Assert.Contains("needs Read on topic:now", (await RunAsBobAsync("schedule list now")).Errors);
         Assert.Contains("Write permission on its target", (await RunAsBobAsync("schedule cancel later a --execute")).Errors);
         Assert.Contains("needs Create on topic:other", (await RunAsBobAsync("schedule create other --target plain")).Errors);
+
+        await admin.Acls.AddAsync(
+        [
+            new(AclResource.Topic, "later", "User:bob", AclOperation.DescribeConfigs),
+            new(AclResource.Topic, "now", "User:bob", AclOperation.Describe),
+        ]);
+        await OperatedCluster.UntilAsync(async () => (await reader.Topics.ListAsync()).Any(topic => topic.Name == "now"));
+        Assert.Contains(
+            await new ScheduleDiagnosis(reader, default).RunAsync(),
+            finding => finding.IsUnknown && finding.Message.Contains("needs DescribeConfigs on topic:now", StringComparison.Ordinal));
 
         Task<ShellResult> RunAsBobAsync(string line) =>
             InProcessCommands.RunAsync([.. line.Split(' '), "-b", sasl, "--command-config", bob]);

@@ -101,6 +101,19 @@ public sealed class ValidationTests
         Assert.True(broker.ValuesAfter(0).SequenceEqual([largest]));
     }
 
+    [Theory]
+    [InlineData("gzip"), InlineData("snappy"), InlineData("lz4"), InlineData("zstd")]
+    public async Task Record_near_the_limit_is_accepted_if_it_fits_after_compression(string codec)
+    {
+        const int Limit = 100_000;
+        await using var broker = await Start(target: $"max.message.bytes={Limit} compression.type={codec}");
+        var bytes = new byte[Limit - (Limit / 17)];
+        new Random(1).NextBytes(bytes);
+        string[] values = [new('v', Limit - 200), System.Text.Encoding.Latin1.GetString(bytes)];
+        broker.Send([.. values.Select(value => new TextRecord(null, value))]);
+        Assert.True(broker.ValuesAfter(0).SequenceEqual(values));
+    }
+
     [Fact]
     public async Task Record_without_a_key_is_rejected_for_a_compacted_target()
     {
