@@ -16,7 +16,7 @@ internal sealed record ConnectorKind(string Noun, string KeyPrefix, string Topic
     public static ConnectorKind Mirror { get; } =
         new("mirror", "target.", "Create, Read, Write, Alter and DescribeConfigs", "over with another name and new target topics")
         {
-            BufferBytes = 16 << 20, CompressesOversizedRecords = true, EndsWithStateTopic = true,
+            BufferBytes = 16 << 20, AcceptsOversizedRecords = true, EndsWithStateTopic = true,
         };
 
     public string StateTopicPrefix => $"_{Noun}.";
@@ -27,8 +27,11 @@ internal sealed record ConnectorKind(string Noun, string KeyPrefix, string Topic
     /// <summary>Whether the producer may create a deleted topic again, with the brokers' defaults.</summary>
     public bool AllowsAutoCreation { get; init; }
 
-    /// <summary>Whether records are compressed if they are too large, because their source may have stored them compressed.</summary>
-    public bool CompressesOversizedRecords { get; init; }
+    /// <summary>
+    /// Whether a record may exceed <c>buffer.memory</c>, and is compressed if the broker rejects its size. Its source has accepted it,
+    /// possibly compressed.
+    /// </summary>
+    public bool AcceptsOversizedRecords { get; init; }
 
     /// <summary>Whether the deletion of the state topic ends a running instance.</summary>
     public bool EndsWithStateTopic { get; init; }

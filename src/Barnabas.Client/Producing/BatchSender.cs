@@ -24,7 +24,7 @@ internal sealed class BatchSender
     {
         Core = core;
         Settings = settings;
-        Memory = new ProducerMemoryBudget(settings.MemoryBytes);
+        Memory = new ProducerMemoryBudget(settings.MemoryBytes, settings.BuffersOversizedRecords);
         Unobserved = new UnobservedFailures(isTransactional: settings.TransactionalId is not null);
         Identity = new ProducerIdentity(core, settings, ScheduleAllLeaders);
         _responseHandler = new ProduceResponseHandler(this);

@@ -194,7 +194,7 @@ internal sealed class ProducerCore : IAsyncDisposable
     private void WaitForMemory(int bytes, CancellationToken cancellationToken)
     {
         var wanted = FrameBlocks.GetBlockSize(bytes);
-        if (wanted > _settings.MemoryBytes)
+        if (wanted > _settings.MemoryBytes && !_settings.BuffersOversizedRecords)
         {
             throw new BarnabasException(
                 ErrorCode.MessageTooLarge, $"a record of {bytes} bytes does not fit in buffer.memory, which is {_settings.MemoryBytes}");

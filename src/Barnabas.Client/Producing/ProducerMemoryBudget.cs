@@ -3,7 +3,9 @@ using System.Diagnostics;
 namespace Barnabas.Client.Producing;
 
 /// <summary>Limits the memory of unacknowledged records, so that a slow broker applies backpressure. Safe on any thread.</summary>
-internal sealed class ProducerMemoryBudget(long maxBytes)
+/// <param name="maxBytes">The total budget.</param>
+/// <param name="admitsOversized">Whether a larger reservation succeeds if it is the only one.</param>
+internal sealed class ProducerMemoryBudget(long maxBytes, bool admitsOversized = false)
 {
     private readonly object _lock = new();
     private long _available = maxBytes;
@@ -18,7 +20,8 @@ internal sealed class ProducerMemoryBudget(long maxBytes)
     /// <summary>Reserves bytes if they are free.</summary>
     public bool TryReserve(long bytes)
     {
-        if (Interlocked.Add(ref _available, -bytes) >= 0)
+        var left = Interlocked.Add(ref _available, -bytes);
+        if (left >= 0 || (admitsOversized && left + bytes == MaxBytes))
         {
             return true;
         }

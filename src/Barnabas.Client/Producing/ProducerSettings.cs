@@ -50,6 +50,9 @@ internal sealed record ProducerSettings
     /// <summary>Whether a record that the broker finds too large is sent once more with strong compression.</summary>
     public bool CompressesOversizedRecords { get; init; }
 
+    /// <summary>Whether a record that exceeds <see cref="MemoryBytes"/> is accepted when nothing else is buffered.</summary>
+    public bool BuffersOversizedRecords { get; init; }
+
     public int CompressionLevel { get; init; } = CompressionLevels.Default;
 
     /// <inheritdoc cref="ProducerOptions.VerifyScheduleTopics"/>

@@ -116,7 +116,13 @@ internal sealed class MirrorPipeline : IConnector
             catch (TargetTopicException failure)
             {
                 await writer.AbortAsync();
-                if (failure.Rejection is { } rejection)
+                if (failure.Oversized is var (target, bytes)
+                    && await new TargetTopics(admin, Settings.ReplicationFactor).TryRaiseSizeLimitAsync(target, bytes, cancellationToken)
+                        is { } limit)
+                {
+                    Log.Warning($"Raised max.message.bytes of the target topic {target} to {limit}, for a record of its source.");
+                }
+                else if (failure.Rejection is { } rejection)
                 {
                     rejections[failure.Topic] = rejection;
                 }

@@ -40,7 +40,11 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
         // Records that are unsent at disposal belong to an aborted transaction, and are read from the source again.
         return new ProducerCore(
             options.ToConnectionSettings() with { OnDataLoss = _ => { } },
-            options.ToSettings() with { CompressesOversizedRecords = kind.CompressesOversizedRecords }, kind.AllowsAutoCreation);
+            options.ToSettings() with
+            {
+                CompressesOversizedRecords = kind.AcceptsOversizedRecords, BuffersOversizedRecords = kind.AcceptsOversizedRecords,
+            },
+            kind.AllowsAutoCreation);
     }
 
     /// <summary>Creates a producer without a transactional ID, which does not disturb the active instance.</summary>

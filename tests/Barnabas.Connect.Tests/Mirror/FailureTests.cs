@@ -175,6 +175,22 @@ public sealed class FailureTests
         Assert.Equal(($"1 {large} 3", "a"), (await rig.West.ReadTextAsync("orders"), await rig.West.ReadTextAsync("other")));
     }
 
+    [Theory]
+    [InlineData("1000", "16777216"), InlineData("1000000", "20000")]
+    public async Task Record_beyond_the_current_limit_of_the_source_or_the_buffer_is_copied(string sourceLimit, string bufferBytes)
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        var large = Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(60_000));
+        await rig.East.WriteAsync("orders", ["1", large, large, "4"]);
+        await rig.East.ConfigureAsync("orders", "max.message.bytes", sourceLimit);
+        var settings = MirrorRig.GetSettings(rig.East, rig.West);
+        var target = new Dictionary<string, string>(settings.Target) { ["buffer.memory"] = bufferBytes };
+        var mirror = rig.Run(settings with { Target = target });
+        await mirror.Until(status => status.Totals.Records == 4 || status.Topics.Any(topic => topic.Phase == MirrorPhase.Failed));
+        Assert.All(mirror.Status.Topics, topic => Assert.True(topic.Phase != MirrorPhase.Failed, topic.Note));
+        Assert.True(await rig.West.ReadTextAsync("orders") == $"1 {large} {large} 4");
+    }
+
     [Fact]
     public async Task Created_topics_accept_what_the_source_has_accepted()
     {

@@ -68,6 +68,9 @@ internal sealed class CopiedTopic(string name, string target)
     /// <summary>The number of records without a key that this session has left out.</summary>
     public long KeylessCount { get; set; }
 
+    /// <summary>The size of the key, value and headers of the largest copy that this session has sent.</summary>
+    public int LargestRecordBytes { get; set; }
+
     /// <summary>
     /// Returns the status. The lag is known only if the source has confirmed every partition's end recently. Otherwise, the time behind
     /// counts from the last confirmation.

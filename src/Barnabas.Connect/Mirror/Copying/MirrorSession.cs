@@ -303,7 +303,7 @@ internal sealed class MirrorSession : IAsyncDisposable
             or ErrorCode.UnsupportedCompressionType
         && Topics.Values.FirstOrDefault(topic => topic.Target == target) is { } rejected
             ? Reject(rejected, $"the target rejects a record: {(_writer.RecordFailure?.Message ?? failure.Message).TrimEnd('.')}"
-                + GetRemedy(failure.Error))
+                + GetRemedy(failure.Error), isOversized: failure.Error == ErrorCode.MessageTooLarge && _writer.RecordFailure is not null)
             : null;
 
     private static string GetRemedy(ErrorCode error) => error switch
@@ -314,6 +314,9 @@ internal sealed class MirrorSession : IAsyncDisposable
         _ => "",
     };
 
-    private TargetTopicException Reject(CopiedTopic topic, string reason) =>
-        new(topic.Name, new Rejection(reason, Environment.TickCount64 + _pipeline.Limits.TopicRetryMs));
+    private TargetTopicException Reject(CopiedTopic topic, string reason, bool isOversized = false) =>
+        new(topic.Name, new Rejection(reason, Environment.TickCount64 + _pipeline.Limits.TopicRetryMs))
+        {
+            Oversized = isOversized ? (topic.Target, topic.LargestRecordBytes) : null,
+        };
 }

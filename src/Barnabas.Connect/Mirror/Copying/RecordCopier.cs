@@ -114,12 +114,14 @@ internal sealed class RecordCopier : IDisposable
         }
 
         WriteOrigin(record.Offset, origin.Clusters);
+        var bytes = record.Key.Span.Length + record.Value.Span.Length + _headers.Length;
+        _partition.Topic.LargestRecordBytes = Math.Max(_partition.Topic.LargestRecordBytes, bytes);
         _partition.OnSent(record.Offset, _writer.Send(_partition.Topic.Target, _partition.Index, new SerializedRecord
         {
             Key = record.Key, Value = record.Value, Headers = _headers.Written, HeaderCount = count, TimestampMs = record.TimestampMs,
         }));
         _totals.Records++;
-        _totals.Bytes += record.Key.Span.Length + record.Value.Span.Length + _headers.Length;
+        _totals.Bytes += bytes;
         return !_stopsAfterOne;
     }
 

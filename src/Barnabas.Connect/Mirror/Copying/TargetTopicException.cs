@@ -15,4 +15,7 @@ internal sealed class TargetTopicException(string topic, Rejection? rejection) :
     public string Topic => topic;
 
     public Rejection? Rejection => rejection;
+
+    /// <summary>The target topic and the size of a record that may not fit it, if its size limit is the reason; otherwise null.</summary>
+    public (string Target, int RecordBytes)? Oversized { get; init; }
 }

@@ -52,6 +52,31 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
             TopicLookup.FindOrCreateAsync(admin, topic, cancellationToken).At(ClusterCalls.Target);
     }
 
+    /// <summary>
+    /// Raises the size limit of a topic that a mirror has created, because its source had another limit when it accepted a record. Returns
+    /// the new limit, or null if the topic has an operator's settings, if its limit suffices, or if the target rejects the change.
+    /// </summary>
+    public async Task<int?> TryRaiseSizeLimitAsync(string name, int recordBytes, CancellationToken cancellationToken)
+    {
+        var limit = recordBytes + HeaderAllowanceBytes;
+        try
+        {
+            if (await FindAsync(name, cancellationToken) is not { } topic || topic.MaxMessageBytes >= limit || !IsCreatedByMirror(topic))
+            {
+                return null;
+            }
+
+            var values = new Dictionary<string, string?> { ["max.message.bytes"] = limit.ToString(CultureInfo.InvariantCulture) };
+            await admin.Configs.SetAsync(ConfigResource.Topic(name), values, cancellationToken);
+            return limit;
+        }
+        catch (BarnabasException)
+        {
+            // The topic stops with the remedy for its rejected record, and is retried.
+            return null;
+        }
+    }
+
     /// <summary>Adds partitions if the topic has fewer than this many.</summary>
     public Task GrowAsync(TopicInfo topic, int partitions, CancellationToken cancellationToken) => topic.Partitions.Count < partitions
         ? admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).At(ClusterCalls.Target)
@@ -112,4 +137,8 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
             return !hasCopies;
         }
     }
+
+    // A mirror overrides all these keys, even with their default values.
+    private static bool IsCreatedByMirror(ConfiguredTopic topic) => EffectiveKeys.Concat(["message.timestamp.type", "max.message.bytes"])
+        .All(key => topic.Configs.Any(entry => entry.Name == key && entry.Source == ConfigSource.Topic));
 }
