@@ -35,8 +35,14 @@ internal static class DecommissionCommand
 
             foreach (var broker in brokers)
             {
-                Console.Error.WriteLine($"First: cordon broker {broker.Id}, so that it receives no replica. To reverse that, run "
-                    + $"{LeavingNodes.GetUncordonCommand(broker.Id)}");
+                var reversal = await new LeavingNodes(admin).GetReversalAsync(broker, token).ConfigureAwait(false);
+                Console.Error.WriteLine(
+                    $"First: cordon broker {broker.Id}, so that it receives no replica. To reverse that, run {reversal}");
+                if (broker.IsFenced && decommission.DrainsOnly)
+                {
+                    Console.Error.WriteLine($"Note: broker {broker.Id} is down, so its dynamic {LeavingNodes.CordonKey} cannot be read. "
+                        + "If it has one, the drain replaces it, and you must set it again after a reversal");
+                }
             }
 
             foreach (var step in plan.Steps)

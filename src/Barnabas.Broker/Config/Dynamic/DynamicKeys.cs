@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Broker.Config.Dynamic;
@@ -9,10 +10,10 @@ internal static class DynamicKeys
     /// <summary>The only keys with a listener prefix that may be set cluster-wide.</summary>
     private static readonly string[] ClusterWideListenerKeys = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
-    /// <summary>Returns the declaration of a broker key or of a mirror's key, which exists only dynamically; otherwise null.</summary>
+    /// <summary>Returns the declaration of a broker key, also of those that exist only dynamically; otherwise null.</summary>
     public static ConfigKey? Find(string name) => MirrorKeys.ParseBrokerKey(name) is var (_, key)
         ? MirrorConfigRules.FindKey(key) is { } found ? found with { Name = name } : null
-        : ConfigLoader.Find(name);
+        : FindDecommissionKey(name) ?? ConfigLoader.Find(name);
 
     /// <summary>Returns Kafka's error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
     /// <param name="name">The key, with any prefixes.</param>
@@ -46,4 +47,19 @@ internal static class DynamicKeys
         || (ConfigLoader.Find(name) is { Update: ConfigUpdate.ReadOnly } key && key.Name != name
             && (key.Name.StartsWith("ssl.", StringComparison.Ordinal) || key.Name.StartsWith("sasl.", StringComparison.Ordinal)
                 || key.Name == "connections.max.reauth.ms"));
+
+    private static ConfigKey? FindDecommissionKey(string name)
+    {
+        ConfigKey Declare(ConfigUpdate update, string description) =>
+            new(name, ConfigType.String, Default: null, update, "", description, Synonym: null, IsInternal: false, IsListedWhenSet: true);
+
+        if (name == DecommissionKeys.PreviousCordon)
+        {
+            return Declare(ConfigUpdate.PerBroker, "The value of cordoned.log.dirs before the broker was drained.");
+        }
+
+        return name.StartsWith(DecommissionKeys.RemovedPrefix, StringComparison.Ordinal)
+            ? Declare(ConfigUpdate.ClusterWide, "Records that a node was decommissioned.")
+            : null;
+    }
 }

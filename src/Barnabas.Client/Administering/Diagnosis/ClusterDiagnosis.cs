@@ -62,7 +62,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
             async () => await check(await snapshot.Value.ConfigureAwait(false)).ConfigureAwait(false);
         (string About, Func<Task<List<Finding>>> Run)[] checks =
         [
-            ("disks", WithSnapshot(each => Task.FromResult(CheckDisks(each)))),
+            ("disks", WithSnapshot(each => CheckDisksAsync(each, cancellationToken))),
             ("failures", () => FailureDiagnosis.RunAsync(admin, cancellationToken)),
             ("versions", () => CheckVersionsAsync(cluster, cancellationToken)),
             (TopicDiagnosis.About, WithSnapshot(each => new TopicDiagnosis(admin, each).RunAsync(cancellationToken))),
@@ -133,7 +133,7 @@ internal sealed class ClusterDiagnosis(Admin admin)
         }
     }
 
-    private static List<Finding> CheckDisks(ClusterSnapshot cluster)
+    private async Task<List<Finding>> CheckDisksAsync(ClusterSnapshot cluster, CancellationToken cancellationToken)
     {
         var findings = new List<Finding>();
         foreach (var dir in cluster.LogDirs)
@@ -151,11 +151,18 @@ internal sealed class ClusterDiagnosis(Admin admin)
             }
         }
 
+        return [.. findings, .. await RunCheckAsync("disks", () => CheckCordonsAsync(cluster, cancellationToken)).ConfigureAwait(false)];
+    }
+
+    private async Task<List<Finding>> CheckCordonsAsync(ClusterSnapshot cluster, CancellationToken cancellationToken)
+    {
+        var findings = new List<Finding>();
         foreach (var broker in cluster.LogDirs.GroupBy(dir => dir.Broker).Where(dirs => dirs.All(dir => dir.IsCordoned)))
         {
+            var command = await new LeavingNodes(admin).GetUncordonCommandAsync(broker.Key, cancellationToken).ConfigureAwait(false);
             findings.Add(new(
                 "disks", $"broker {broker.Key} is cordoned, so it receives no new replica: decommission it, or remove the cordon with "
-                    + LeavingNodes.GetUncordonCommand(broker.Key), IsProblem: false));
+                    + command, IsProblem: false));
         }
 
         return findings;

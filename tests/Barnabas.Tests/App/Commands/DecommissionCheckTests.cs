@@ -1,6 +1,7 @@
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Membership;
 
 namespace Barnabas.Tests.App.Commands;
 
@@ -35,6 +36,10 @@ public sealed class DecommissionCheckTests
         await cluster.StopAsync(3);
         await cluster.ExpectAsync("decommission 2", "would lose its majority", code: 1);
         await cluster.ExpectAsync("decommission 3 --execute", "node 3: decommissioned");
+
+        // The quorum lists the node as an observer for some minutes, which hides whether a repeated command finds the mark.
+        await OperatedCluster.UntilAsync(async () => await new LeavingNodes(cluster.Admin).ExceptRemovedAsync([3, 22], default) is [22]);
+        await cluster.ExpectAsync("decommission 3 --execute", "Note: node 3 is not in the cluster");
         await cluster.ExpectAsync("decommission 2", "would join again", code: 1);
     }
 }

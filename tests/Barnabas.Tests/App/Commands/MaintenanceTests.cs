@@ -47,6 +47,24 @@ public sealed class MaintenanceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Reversal_of_a_drain_restores_the_cordon_of_a_directory()
+    {
+        var path = (await Admin.Replicas.ListLogDirsAsync([3], null, default)).Single().Path;
+        await Admin.Configs.SetAsync(ConfigResource.Broker(3), new Dictionary<string, string?> { ["cordoned.log.dirs"] = path });
+        await WaitForCordonAsync(path);
+        var reversal = $"'barnabas config set broker 3 cordoned.log.dirs={path}'";
+        Assert.Contains(reversal, await _cluster.ExpectAsync("decommission 3 --drain --execute", "node 3: drained"));
+        await WaitForCordonAsync("*");
+        Assert.Contains(reversal, await _cluster.ExpectAsync("decommission 3 --drain --execute", "node 3: drained"));
+        Assert.Contains(reversal, (await InProcessCommands.RunAsync(["doctor", "-b", Brokers])).Output);
+        await PrintedCommands.ApplyAllAsync(reversal, Brokers);
+        await WaitForCordonAsync(path);
+
+        Task WaitForCordonAsync(string value) => UntilAsync(async () => (await Admin.Configs.DescribeAsync(ConfigResource.Broker(3)))
+            .Any(entry => entry.Name == "cordoned.log.dirs" && entry.Value == value));
+    }
+
+    [Fact]
     public async Task Unknown_node_is_neither_drained_nor_decommissioned()
     {
         foreach (var line in new[] { "22 --drain --execute", "22 --execute", "22", "2 22 --drain --execute" })
