@@ -26,7 +26,7 @@ internal static class JsonRecordParser
 {
     private const string Base64 = RecordJson.Base64;
 
-    /// <summary>Parses one object. The offset is ignored.</summary>
+    /// <summary>Parses one object.</summary>
     /// <exception cref="FormatException">The text is not a valid record.</exception>
     public static (PlainRecord Record, JsonRecordKind Kind) Parse(ReadOnlyMemory<byte> text)
     {
@@ -85,7 +85,11 @@ internal static class JsonRecordParser
                 case "topic":
                     record = record with { Topic = field.Value.ToString() };
                     break;
-                case "offset" or "tstype" or "broker":
+                case "offset":
+                    var isOffset = long.TryParse(field.Value.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var offset);
+                    record = record with { Offset = isOffset ? offset : -1 };
+                    break;
+                case "tstype" or "broker":
                 case var name when isListing && ScheduledRecordJson.IsScheduleField(name):
                     break;
                 default:

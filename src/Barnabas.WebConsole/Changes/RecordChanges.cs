@@ -26,8 +26,9 @@ internal static class RecordChanges
         var parent = new Link(topic, Links.To("records", ("topic", topic)));
         return new Change("Produce", parent, $"Write on topic:{visit.Get("target")}", async () =>
         {
+            var key = ParseBytes(visit, "key");
             var record = new PlainRecord(
-                topic, visit.Has("offset") ? visit.RequireNumber("partition") : -1, -1, -1, ParseBytes(visit, "key"),
+                topic, await HasStoredKeyAsync(visit, key) ? visit.RequireNumber("partition") : -1, -1, -1, key,
                 ParseBytes(visit, "value"), ParseHeaders(visit.Get("headers")));
             return await PlanAsync(visit, record, FormatInput(record));
         })
@@ -55,12 +56,26 @@ internal static class RecordChanges
         var parent = new Link($"Offset {record.Offset}", Links.Record(record.Topic!, record.Partition, record.Offset));
         return new Change(
             "Resend", parent, $"Write on topic:{visit.Get("target")}",
-            () => PlanAsync(visit, record, visit.Format(RecordPage.GetCommand(stored))))
+            async () => await PlanAsync(visit, record, visit.Format(await RecordPage.GetCommandAsync(visit, stored))))
         {
             Introduction = "The new record has the same key, value and headers, byte for byte, and the current time. "
                 + RecordPage.DescribeTransaction(stored.Transaction),
             Fields = CreateTargetFields(RecordOrigin.Find(record)?.Topic ?? record.Topic!, isStored: true),
         };
+    }
+
+    /// <summary>Returns whether the URL names a record that still exists and has this key.</summary>
+    private static async Task<bool> HasStoredKeyAsync(Visit visit, byte[]? key)
+    {
+        try
+        {
+            return visit.Has("offset") && (await RecordPage.ReadAsync(visit)).Record.Key is var stored
+                && (stored is null ? key is null : key is not null && stored.AsSpan().SequenceEqual(key));
+        }
+        catch (PageException missing) when (missing.Status == StatusCodes.Status404NotFound)
+        {
+            return false;
+        }
     }
 
     private static Field[] CreateTargetFields(string topic, bool isStored) =>
@@ -69,7 +84,7 @@ internal static class RecordChanges
         new("target-partition", "Partition")
         {
             IsShort = true, Placeholder = isStored ? "as before" : "chosen by the key",
-            Hint = isStored ? "In another topic, the key chooses." : null,
+            Hint = isStored ? "In another topic, or with another key, the key chooses." : null,
         },
     ];
 

@@ -49,7 +49,8 @@ internal static class RecordPage
             $"Offset {record.Offset} of {name}",
             [notice, facts, Decode(visit, "Key", record.Key), Decode(visit, "Value", record.Value), new Columns(headers, groups)])
         {
-            Parent = new(topic, Links.To("records", ("topic", topic))), RefreshSeconds = 0, Command = visit.Format(GetCommand(stored)),
+            Parent = new(topic, Links.To("records", ("topic", topic))), RefreshSeconds = 0,
+            Command = visit.Format(await GetCommandAsync(visit, stored)),
             Actions =
             [
                 Link.Change("Edit and resend", Links.Record(topic, record.Partition, record.Offset, "produce")),
@@ -105,9 +106,17 @@ internal static class RecordPage
     }
 
     /// <summary>Returns the command that prints a record.</summary>
-    public static ShellCommand GetCommand(FoundRecord stored) => new ShellCommand("consume", stored.Record.Topic!)
-        .With("--partition", stored.Record.Partition).With("--from", stored.Record.Offset).With("--count", 1).With("--output", "jsonl")
-        .With("-X", stored.Transaction is null ? null : "isolation.level=read_uncommitted");
+    public static async Task<ShellCommand> GetCommandAsync(Visit visit, FoundRecord stored)
+    {
+        // A read_committed consumer waits before an open transaction, also for a later record that belongs to no transaction.
+        var record = stored.Record;
+        var reader = new TopicReader(visit.Admin, await visit.RequireTopicAsync(), readsCommitted: true, visit.Options.PageTimeout);
+        var isStable = stored.Transaction is null
+            && await reader.GetRangesAsync([record.Partition], visit.CancellationToken) is [var log] && record.Offset < log.End;
+        return new ShellCommand("consume", record.Topic!)
+            .With("--partition", record.Partition).With("--from", record.Offset).With("--count", 1).With("--output", "jsonl")
+            .With("-X", isStable ? null : "isolation.level=read_uncommitted");
+    }
 
     /// <summary>Explains a value of <see cref="FoundRecord.Transaction"/>. Returns null for a committed record.</summary>
     public static string? DescribeTransaction(string? transaction) => transaction switch

@@ -62,6 +62,40 @@ public sealed class RecordFidelityTests(TestConsole console) : IDisposable
     }
 
     [Fact]
+    public async Task Record_with_an_edited_key_goes_to_the_partition_of_that_key()
+    {
+        var topic = await console.CreateTopicAsync(6);
+        await using var producer = console.CreateProducer();
+        await producer.SendAsync(new(topic, "other"u8.ToArray(), [1]) { Partition = 5 });
+        var result = await _browser.SubmitAsync($"produce?topic={topic}&partition=5&offset=0", "Produce", ("key", "customer-3"));
+        Assert.Contains("of partition 4", result.Text);
+    }
+
+    [Fact]
+    public async Task Record_of_another_topic_with_the_same_name_goes_to_the_partition_of_its_key()
+    {
+        var topic = await console.CreateTopicAsync(6, "unrelated");
+        var file = Path.Join(console.DataFolder, $"{topic}.jsonl");
+        File.WriteAllText(file, $$"""{"topic":"{{topic}}","partition":0,"offset":0,"key":"customer-3","value":"v"}""");
+        var result = await InProcessCommands.RunAsync(["produce", topic, file, "-i", "jsonl", "--brokers", console.Brokers]);
+        Assert.Equal(["0", "4"], (await ExportAsync($"topic={topic}", "partition")).Order());
+        Assert.Contains("--keep-partitions", result.Errors);
+    }
+
+    [Fact]
+    public async Task Command_of_a_record_after_an_open_transaction_reads_past_it()
+    {
+        var topic = await console.CreateTopicAsync(1, "before");
+        await using var producer = console.CreateProducer($"x{topic}");
+        await using var open = await producer.BeginTransactionAsync();
+        await producer.SendAsync(new(topic, null, [1]));
+        await console.ProduceAsync(topic, 1, "after");
+        Assert.DoesNotContain("read_uncommitted", (await _browser.GetAsync($"record?topic={topic}&partition=0&offset=0")).Text);
+        Assert.Contains("isolation.level=read_uncommitted", (await _browser.GetAsync($"record?topic={topic}&partition=0&offset=2")).Text);
+        Assert.Contains("read_uncommitted", (await _browser.SubmitAsync($"resend?topic={topic}&partition=0&offset=2", "Resend")).Command);
+    }
+
+    [Fact]
     public async Task Export_has_every_match_in_offset_order()
     {
         var values = Enumerable.Range(0, 1200).Select(number => $"v{number}").ToList();

@@ -9,6 +9,7 @@ using Barnabas.App.Records;
 using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Browsing;
 
 namespace Barnabas.App.Commands.ProduceConsume;
@@ -120,8 +121,12 @@ internal sealed class ProduceCommand
         var paths = parsed.GetValue(_files) is { Length: > 0 } named ? named : ["-"];
         Array.ForEach(paths, InputFile.CheckExists);
         var options = await ReadProducerOptionsAsync(parsed, cancellationToken).ConfigureAwait(false);
-        var partitionCount = await CountPartitionsAsync(parsed, topic, cancellationToken).ConfigureAwait(false);
-        var complete = CreateCompleter(parsed, headers, partitionCount ?? 0);
+        var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+        await using var adminScope = admin.ConfigureAwait(false);
+        var (target, isNew) = await FindTopicAsync(admin, topic, cancellationToken).ConfigureAwait(false);
+        var hasPlacement = parsed.Has(_partition) || parsed.GetValue(_repartition) || parsed.GetValue(_keepPartitions);
+        var origin = target is null || hasPlacement ? null : new InputOrigin(admin, target);
+        var complete = CreateCompleter(parsed, headers);
         input = WithLineLimit(input, options);
         var json = new JsonRecordReader(input.MaxLineBytes);
         ParseRecord parse = parsed.Has(_input) ? json.ReadAsync
@@ -135,10 +140,12 @@ internal sealed class ProduceCommand
         var producer = new Producer<byte[]?, byte[]?>(options);
         await using var _ = producer.ConfigureAwait(false);
         var sender = new RecordSender(
-            producer, async (file, token) => await parse(file, token).ConfigureAwait(false) is { } record ? complete(record, file) : null)
+            producer, async (file, token) => await parse(file, token).ConfigureAwait(false) is { } record
+                ? complete(record, file, origin is not null && await origin.IsOwnAsync(record, token).ConfigureAwait(false))
+                : null)
         {
             IsTransactional = options.TransactionalId is not null,
-            OnFirstWritten = partitionCount is not null ? null : () =>
+            OnFirstWritten = !isNew ? null : () =>
                 ErrorOutput.Report($"topic '{topic}' did not exist; the broker created it with its defaults"),
         };
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
@@ -214,36 +221,30 @@ internal sealed class ProduceCommand
         return options;
     }
 
-    /// <summary>Returns null if the topic does not exist.</summary>
-    private static async Task<int?> CountPartitionsAsync(ParseResult parsed, string topic, CancellationToken cancellationToken)
+    private static async Task<(TopicInfo? Topic, bool IsMissing)> FindTopicAsync(
+        Admin admin, string topic, CancellationToken cancellationToken)
     {
-        var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
-        await using var _ = admin.ConfigureAwait(false);
         try
         {
-            return (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
+            return (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false), false);
         }
         catch (AdminException exception) when (exception.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.LeaderNotAvailable)
         {
-            return exception.Error == ErrorCode.UnknownTopicOrPartition ? null : 0;
+            return (null, exception.Error == ErrorCode.UnknownTopicOrPartition);
         }
     }
 
     /// <summary>Returns a function that applies the key, partition and header options to a record.</summary>
-    private Func<PlainRecord, InputFile, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(
-        ParseResult parsed, KeyValuePair<string, byte[]?>[] headers, int partitionCount)
+    private Func<PlainRecord, InputFile, bool, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(
+        ParseResult parsed, KeyValuePair<string, byte[]?>[] headers)
     {
         var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));
         var (key, needsPartition) =
             (parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null, parsed.GetValue(_keepPartitions));
         var keepsPartition = needsPartition || !parsed.Has(_input);
-
-        // Clients hash keys differently, so a record that returns to its topic keeps the order of its key only in its own partition.
-        var keepsOwnPartition = partition is null && !parsed.GetValue(_repartition);
-        bool IsOwn(PlainRecord record) => keepsOwnPartition && record.Topic == topic && record.Partition < partitionCount;
-        return (record, file) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
+        return (record, file, isOwn) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
         {
-            Partition = (keepsPartition || IsOwn(record)) && record.Partition >= 0 ? record.Partition
+            Partition = (keepsPartition || isOwn) && record.Partition >= 0 ? record.Partition
                 : needsPartition ? throw file.Fail("the record has no partition number, which --keep-partitions needs") : partition,
             Timestamp = record.TimestampMs >= 0 ? DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs) : null,
             Headers = record.Headers.Count == 0 ? headers : [.. record.Headers, .. headers],
