@@ -97,6 +97,7 @@ internal static class TopicsTool
                 : $"The replication factor must be between 1 and {short.MaxValue} inclusive");
         }
 
+        InternalTopicGuard.CheckCreation(topic);
         try
         {
             await admin.Topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);

@@ -13,6 +13,9 @@ internal sealed class Table(params string[] columns)
     /// <summary>The help text of <c>-o</c>.</summary>
     public const string FormatHelp = "The output format: table, json (one array) or jsonl (one line per row). Default: table";
 
+    /// <summary>The cell for a value that cannot be determined. It is null in JSON.</summary>
+    public static readonly object Unknown = new();
+
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly List<object?[]> _rows = [];
 
@@ -86,6 +89,7 @@ internal sealed class Table(params string[] columns)
     private static string FormatCell(object? cell) => cell switch
     {
         null => "-",
+        _ when cell == Unknown => "unknown",
         string text => Terminal.Escape(Encoding.UTF8.GetBytes(text)),
         bool isTrue => isTrue ? "yes" : "no",
         IEnumerable<int> numbers => string.Join(',', numbers),
@@ -100,7 +104,7 @@ internal sealed class Table(params string[] columns)
             json.WritePropertyName(ToPropertyName(columns[i]));
             switch (row[i])
             {
-                case null:
+                case var cell when cell is null || cell == Unknown:
                     json.WriteNullValue();
                     break;
                 case bool isTrue:

@@ -46,9 +46,9 @@ internal sealed class ConsoleCommands : IConsoleCommands
         (command.Name, command.Arguments) switch
         {
             ("doctor", _) => DoctorCommand.CreateTable(await new ClusterDiagnosis(admin).RunAsync(token).ToListAsync(token)),
-            ("topic list", _) => await TopicCommands.ListAsync(admin, includesInternal: command.Options.Count > 0, token),
+            ("topic list", _) => await TopicCommands.ListAsync(admin, includesInternal: command.Options.Count > 0, warn: null, token),
             ("topic describe", [var topic]) =>
-                await TopicCommands.DescribeAsync(admin, [await admin.Topics.DescribeAsync(topic, token)], token),
+                await TopicCommands.DescribeAsync(admin, [await admin.Topics.DescribeAsync(topic, token)], warn: null, token),
             ("config get", [var kind, var name]) => ConfigCommands.CreateTable(
                 [.. await admin.Configs.DescribeAsync(new(Enum.Parse<ConfigKind>(kind, ignoreCase: true), name), token)]),
             ("group list", _) => await GroupCommands.ListAsync(admin, token),

@@ -8,6 +8,9 @@ namespace Barnabas.Broker.Raft;
 /// <summary>Builds DescribeQuorum responses. Stateless.</summary>
 internal static class QuorumDescription
 {
+    // A running voter fetches twice a second.
+    private const long MaxFetchAgeMs = 3_000;
+
     /// <summary>
     /// Returns the leader's view of the quorum, or an error if this node is not the leader. Call it on the metadata loop, which owns the
     /// followers' progress.
@@ -39,6 +42,11 @@ internal static class QuorumDescription
 
         return response;
     }
+
+    /// <summary>Returns the number of voters that have not fetched recently, or null unless this node leads. Call it on the loop.</summary>
+    public static int? CountUnavailableVoters(QuorumDriver quorum) => !quorum.Status.IsLeader ? null
+        : DescribeMetadataPartition(quorum, version: 0).CurrentVoters
+            .Count(voter => quorum.NowMs - voter.LastFetchTimestamp > MaxFetchAgeMs);
 
     private static DescribeQuorumResponse.PartitionData CreateUnknownPartition(int partition) => new()
     {

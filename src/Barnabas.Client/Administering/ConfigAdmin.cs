@@ -111,7 +111,12 @@ public sealed class ConfigAdmin
     /// describe.
     /// </summary>
     internal async Task<Dictionary<(string Topic, string Key), string>> GetTopicValuesAsync(
-        IEnumerable<string> topics, string[] keys, CancellationToken cancel, int? broker = null)
+        IEnumerable<string> topics, string[] keys, CancellationToken cancel, int? broker = null) =>
+        (await ReadTopicValuesAsync(topics, keys, broker, cancel).ConfigureAwait(false)).Values;
+
+    /// <summary>Like <see cref="GetTopicValuesAsync"/>, but also returns the topics whose configuration is denied.</summary>
+    internal async Task<(Dictionary<(string Topic, string Key), string> Values, List<string> Denied)> ReadTopicValuesAsync(
+        IEnumerable<string> topics, string[] keys, int? broker, CancellationToken cancel)
     {
         var request = new DescribeConfigsRequest
         {
@@ -123,8 +128,11 @@ public sealed class ConfigAdmin
         var target = broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any;
         var reply = await _calls.SendAsync<DescribeConfigsResponse>(target, request, _ => ErrorCode.None, _calls.Begin(cancel))
             .ConfigureAwait(false);
-        return reply.Results.SelectMany(topic => topic.Configs ?? [], (topic, config) => (topic.ResourceName, config.Name, config.Value))
+        var values = reply.Results
+            .SelectMany(topic => topic.Configs ?? [], (topic, config) => (topic.ResourceName, config.Name, config.Value))
             .ToDictionary(each => (each.ResourceName, each.Name), each => each.Value ?? "");
+        var denied = reply.Results.Where(topic => topic.ErrorCode == ErrorCode.TopicAuthorizationFailed);
+        return (values, [.. denied.Select(topic => topic.ResourceName)]);
     }
 
     /// <summary>

@@ -129,6 +129,7 @@ internal static class TopicChanges
         {
             Configs = configs,
         };
+        InternalTopicGuard.CheckCreation(topic);
         var command = configs.Aggregate(
             new ShellCommand("topic create", topic.Name).With("--partitions", topic.Partitions)
                 .With("--replication-factor", topic.ReplicationFactor),

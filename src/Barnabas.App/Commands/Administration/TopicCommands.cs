@@ -8,6 +8,7 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Diagnosis;
 
 namespace Barnabas.App.Commands.Administration;
 
@@ -20,18 +21,19 @@ internal static class TopicCommands
     };
 
     /// <summary>Returns the output of <c>topic list</c>.</summary>
-    public static async Task<Table> ListAsync(Admin admin, bool includesInternal, CancellationToken token)
+    public static async Task<Table> ListAsync(Admin admin, bool includesInternal, Action<string>? warn, CancellationToken token)
     {
         var table = new Table("topic", "partitions", "replicas", "without leader", "not in sync");
         var topics = await admin.Topics.ListAsync(token).ConfigureAwait(false);
-        foreach (var topic in await admin.Replicas.MarkAddingAsync(topics, token).ConfigureAwait(false))
+        var isStale = topics.Count > 0 && await IsStaleAsync(admin, warn, token).ConfigureAwait(false);
+        foreach (var topic in isStale ? topics : await admin.Replicas.MarkAddingAsync(topics, token).ConfigureAwait(false))
         {
             if (!topic.IsInternal || includesInternal)
             {
                 table.Add(
                     topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.ReplicationFactor),
-                    topic.Partitions.Count(partition => partition.Leader is null),
-                    topic.Partitions.Count(partition => partition.IsUnderReplicated));
+                    isStale ? Table.Unknown : topic.Partitions.Count(partition => partition.Leader is null),
+                    isStale ? Table.Unknown : topic.Partitions.Count(partition => partition.IsUnderReplicated));
             }
         }
 
@@ -39,9 +41,12 @@ internal static class TopicCommands
     }
 
     /// <summary>Returns the partitions in the output of <c>topic describe</c>.</summary>
-    public static async Task<Table> DescribeAsync(Admin admin, List<TopicInfo> topics, CancellationToken token)
+    public static async Task<Table> DescribeAsync(Admin admin, List<TopicInfo> topics, Action<string>? warn, CancellationToken token)
     {
-        TopicPartition[] withLeader = [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
+        // Without a controller, a leader may be down, and the request for its offsets would then time out.
+        var isStale = await IsStaleAsync(admin, warn, token).ConfigureAwait(false);
+        var missing = isStale ? Table.Unknown : null;
+        TopicPartition[] withLeader = isStale ? [] : [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
         var starts = await admin.Topics.GetBeginningOffsetsAsync(withLeader, token).ConfigureAwait(false);
         var ends = await admin.Topics.GetEndOffsetsAsync(withLeader, token).ConfigureAwait(false);
 
@@ -53,14 +58,25 @@ internal static class TopicCommands
             var topicPartition = new TopicPartition(topic, partition.Partition);
             object?[] row =
             [
-                topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
-                starts.TryGetValue(topicPartition, out var start) ? start : null,
-                ends.TryGetValue(topicPartition, out var end) ? end : null,
+                topic, partition.Partition, missing ?? partition.Leader, partition.Replicas, missing ?? partition.Isr,
+                starts.TryGetValue(topicPartition, out var start) ? start : missing,
+                ends.TryGetValue(topicPartition, out var end) ? end : missing,
             ];
             table.Add(row[skipped..]);
         }
 
         return table;
+    }
+
+    private static async Task<bool> IsStaleAsync(Admin admin, Action<string>? warn, CancellationToken cancellationToken)
+    {
+        var isStale = await QuorumDiagnosis.LacksControllerAsync(admin, cancellationToken).ConfigureAwait(false);
+        if (isStale)
+        {
+            warn?.Invoke(QuorumDiagnosis.NoController);
+        }
+
+        return isStale;
     }
 
     private static Argument<string[]> CreateTopicsArgument() =>
@@ -86,6 +102,7 @@ internal static class TopicCommands
             var settings = ParseConfigs(parsed.GetValue(configs));
             var topics = parsed.GetValue(names)!.Distinct()
                 .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings }).ToList();
+            topics.ForEach(InternalTopicGuard.CheckCreation);
             IReadOnlyList<AdminFailure> failures = [];
             try
             {
@@ -116,7 +133,7 @@ internal static class TopicCommands
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create("list", "List the topics", [all, format], async (admin, parsed, token) =>
         {
-            var table = await ListAsync(admin, parsed.GetValue(all), token).ConfigureAwait(false);
+            var table = await ListAsync(admin, parsed.GetValue(all), text => ErrorOutput.Report(text), token).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }
@@ -128,7 +145,7 @@ internal static class TopicCommands
             "describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
         {
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            var table = await DescribeAsync(admin, topics, token).ConfigureAwait(false);
+            var table = await DescribeAsync(admin, topics, text => ErrorOutput.Report(text), token).ConfigureAwait(false);
             AdminCommand.Print(table, parsed.GetValue(format));
             if (parsed.GetValue(format) is null or "table")
             {

@@ -71,6 +71,11 @@ internal static class TopicLookup
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
         {
+            if (InternalTopicGuard.FindConsequence(name) is not null)
+            {
+                throw new ArgumentException($"there is no topic '{name}'; the brokers create this internal topic when it is first needed");
+            }
+
             var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
             throw new ArgumentException(
                 $"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest

@@ -98,8 +98,9 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         var shares = dependencies.Broker is null
             ? []
             : await ShareFamilies.ReadAsync(dependencies.Broker, image.Topics).ConfigureAwait(false);
-        foreach (var write in (IEnumerable<Action<PrometheusText>>)
-            [.. Families(image), .. dependencies.Broker is { } host ? BrokerFamilies(host, image, partitions, groups!) : [], .. shares])
+        var controller = await ControllerFamilies.ReadAsync(dependencies.Quorum, image).ConfigureAwait(false);
+        var ofBroker = dependencies.Broker is { } host ? BrokerFamilies(host, image, partitions, groups!) : [];
+        foreach (var write in (IEnumerable<Action<PrometheusText>>)[.. Families(image), .. controller, .. ofBroker, .. shares])
         {
             write(text);
             if (text.Written.Length >= ChunkBytes)
@@ -203,6 +204,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         Counter(text, Prefix + "isrexpands_total", dependencies.Changes.Expansions, "Number of ISR expansions");
         Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", broker.Directories.All.Count(d => !d.IsOnline),
             "Number of offline log directories");
+        Gauge(text, "barnabas_log_full_directories", broker.Directories.All.Count(d => d.IsOnline && !d.Health.FreeSpace.IsAvailable),
+            "Number of log directories that reject produce requests for lack of free space");
         Gauge(text, "kafka_log_logmanager_remaininglogstorecover", broker.CountRecovering(), "Number of logs that wait for their recovery");
     }
 

@@ -47,6 +47,22 @@ internal static class QuorumDiagnosis
         }
     }
 
+    /// <summary>
+    /// Returns whether no active controller responds. The brokers then keep reporting the last state of the partitions. The result is
+    /// false if the principal may not describe the quorum, or if the brokers cannot.
+    /// </summary>
+    public static async Task<bool> LacksControllerAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await admin.Quorum.FindAsync(DefaultTimeout, cancellationToken).ConfigureAwait(false) is not { Leader: not null };
+        }
+        catch (BarnabasException)
+        {
+            return false;
+        }
+    }
+
     private static List<Finding> Examine(QuorumInfo quorum)
     {
         var findings = new List<Finding>();

@@ -19,7 +19,7 @@ internal static class ShareGroupDiagnosis
                 + "group. Its first fetch lets a Barnabas leader discard that state")]
             : [];
 
-    /// <summary>Returns a finding for each group whose dead letters cannot be written, and a note if some cannot be checked.</summary>
+    /// <summary>Returns a finding for each group whose dead letters cannot be written, and one if some cannot be checked.</summary>
     public static async Task<List<Finding>> CheckAsync(Admin admin, IEnumerable<string> groups, CancellationToken cancellationToken)
     {
         var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Group, groups, cancellationToken).ConfigureAwait(false);
@@ -59,9 +59,9 @@ internal static class ShareGroupDiagnosis
 
         if (denied.Count > 0)
         {
-            findings.Add(new(
-                "groups", $"whether share group {Wording.List(denied)} loses dead letters is unknown: the check needs DescribeConfigs on "
-                    + "the group and on its dead-letter topic", IsProblem: false));
+            findings.Add(Finding.Unknown(
+                "groups", $"checking the dead letters of share group {Wording.List(denied)} needs DescribeConfigs on the group and on its "
+                    + "dead-letter topic"));
         }
 
         return findings;

@@ -22,6 +22,37 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
             }
         }
 
+        if (await MoveChecks.CheckHiddenTopicsAsync(admin, cluster, cancellationToken).ConfigureAwait(false) is { } hidden)
+        {
+            findings.Add(Finding.Unknown(About, hidden));
+        }
+
+        findings.AddRange(await CheckConfigsAsync(cancellationToken).ConfigureAwait(false));
+        return findings;
+    }
+
+    // The other checks skip the topics whose configuration they may not read.
+    private async Task<List<Finding>> CheckConfigsAsync(CancellationToken cancellationToken)
+    {
+        var names = cluster.Topics.Select(topic => topic.Name).ToList();
+        string[] keys = [.. names.SelectMany(InternalTopicGuard.GetSafeSettings).Select(safe => safe.Key).Append(MinIsrKey).Distinct()];
+        var (values, denied) = await admin.Configs.ReadTopicValuesAsync(names, keys, null, cancellationToken).ConfigureAwait(false);
+        List<Finding> findings = denied.Count == 0 ? [] :
+        [
+            Finding.Unknown(About, $"the checks of settings, throttles and schedules need DescribeConfigs on {Wording.List(denied)}"),
+        ];
+        foreach (var topic in names)
+        {
+            string[] missing = [.. InternalTopicGuard.GetSafeSettings(topic)
+                .Where(safe => values.GetValueOrDefault((topic, safe.Key), safe.Value) != safe.Value)
+                .Select(safe => $"{safe.Key}={safe.Value}")];
+            if (missing.Length > 0)
+            {
+                findings.Add(new(About, $"the cleanup of {topic} deletes current state, so {InternalTopicGuard.FindConsequence(topic)}: "
+                    + $"run {new ShellCommand("config set", ["topic", topic, .. missing])}"));
+            }
+        }
+
         return findings;
     }
 

@@ -164,13 +164,16 @@ public static class TopicCreation
         ControllerStateMachine stateMachine, RequestImage image, CreateTopicsRequest.CreatableTopic topic, Uuid id,
         Decision<MetadataRecord> decision)
     {
-        if (topic.Configs.Count == 0)
+        // With the brokers' default retention, an internal topic that a client creates would lose its state.
+        var changes = (InternalTopics.Find(topic.Name)?.FixedConfigs ?? [])
+            .Where(each => !topic.Configs.Exists(config => config.Name == each.Key))
+            .ToDictionary(each => each.Key, each => new ConfigChange(each.Key, ConfigChangeKind.Set, each.Value), StringComparer.Ordinal);
+        if (topic.Configs.Count + changes.Count == 0)
         {
             return ApiError.None;
         }
 
         // If a key is repeated, the last value wins, as in Kafka.
-        var changes = new Dictionary<string, ConfigChange>(StringComparer.Ordinal);
         foreach (var config in topic.Configs)
         {
             if (config.Value is null)

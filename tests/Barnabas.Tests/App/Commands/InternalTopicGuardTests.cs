@@ -41,6 +41,45 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Internal_topic_is_never_created_with_settings_that_delete_its_state()
+    {
+        const string Transactions = "__transaction_state", Shares = "__share_group_state";
+        string[] lines =
+        [
+            $"topic create {Transactions}", $"topic create {Shares} -c cleanup.policy=delete", $"kafka-topics --create --topic {Shares}",
+        ];
+        foreach (var line in lines)
+        {
+            var result = await RunAsync(line);
+            Assert.True(result.Code == 1 && (result.Output + result.Errors).Contains("is an internal topic"), $"{line}: {result.Errors}");
+        }
+
+        using var browser = _console.CreateBrowser();
+        Assert.Contains("is an internal topic", (await browser.SubmitAsync("create-topic", "Create topic", ("name", Shares))).Text);
+        Assert.DoesNotContain("topic create", (await RunAsync($"topic describe {Shares}")).Errors);
+        Assert.Equal(0, (await RunAsync($"topic create {Shares} -c cleanup.policy=delete -c retention.ms=-1")).Code);
+    }
+
+    [Fact]
+    public async Task Internal_topic_that_a_client_creates_is_compacted()
+    {
+        await _console.Admin.Topics.CreateAsync(new NewTopic("__transaction_state"));
+        Assert.Contains(
+            await _console.Admin.Configs.DescribeAsync(ConfigResource.Topic("__transaction_state")),
+            entry => entry is { Name: "cleanup.policy", Value: "compact" });
+    }
+
+    [Fact]
+    public async Task Doctor_reports_an_internal_topic_that_deletes_its_state()
+    {
+        await RunAsync($"config set topic {Offsets} cleanup.policy=delete --allow-internal");
+        var doctor = await RunAsync("doctor");
+        Assert.Contains(Consequence, doctor.Output);
+        await PrintedCommands.ApplyAllAsync(doctor.Output.Split('\n').Single(line => line.Contains(Consequence)), _console.Brokers);
+        await AssertUnchangedAsync();
+    }
+
+    [Fact]
     public async Task Console_rejects_destructive_changes()
     {
         using var browser = _console.CreateBrowser();
