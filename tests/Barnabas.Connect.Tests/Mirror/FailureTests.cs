@@ -282,6 +282,21 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public async Task Source_topic_that_is_deleted_during_an_offset_lookup_does_not_stall_the_discovery()
+    {
+        await using var rig = await MirrorRig.StartAsync();
+        rig.Limits = rig.Limits with { SourceTimeoutMs = 600_000 };
+        await rig.East.WriteAsync("orders", ["1"]);
+        var mirror = rig.Run();
+        await mirror.UntilMirroring("orders");
+        rig.East.Broker.Faults.Add(ApiKey.ListOffsets, new RequestFault { DropsConnection = true }, 1_000_000);
+        await Polling.Until(() => rig.East.Broker.Faults.Pending < 1_000_000, () => Task.Delay(3));
+        await rig.East.Admin.Topics.DeleteAsync("orders");
+        rig.East.Broker.Faults.Clear();
+        await mirror.UntilFailed("orders", "the source topic was deleted");
+    }
+
+    [Fact]
     public async Task Target_topic_with_append_times_is_not_written()
     {
         await using var rig = await MirrorRig.StartAsync();

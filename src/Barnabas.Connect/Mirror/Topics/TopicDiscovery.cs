@@ -14,7 +14,7 @@ namespace Barnabas.Connect.Mirror.Topics;
 internal sealed class TopicDiscovery(
     MirrorPipeline pipeline, MirrorSession session, Admin source, Admin target, StateReader state, StoredIdentity? identity)
 {
-    private const int MaxConcurrentTopics = 32;
+    private const int MaxConcurrentTopics = 32, RelistMs = 1000;
 
     // The topics that come from the target, and so are never copied back.
     private readonly HashSet<(string Name, Uuid Id)> _returning = [];
@@ -175,10 +175,23 @@ internal sealed class TopicDiscovery(
             where sources[topic.Name].Partitions.ElementAtOrDefault(partition.Index)?.Leader is not null
             select (Name: new TopicPartition(topic.Name, partition.Index), Partition: partition)).ToList();
         var timeMs = WallClock.NowMs;
-        var ends = await source.Calls.FindOffsetsAsync(
+        var lookup = source.Calls.FindOffsetsAsync(
             partitions.ToDictionary(each => each.Name, _ => OffsetLookup.Latest), source.Calls.Begin(cancellationToken),
             readsCommitted: true)
             .At(ClusterCalls.Source);
+
+        // The lookup retries a topic that was deleted since the listing until it times out, and the other topics must not wait for that.
+        while (await Task.WhenAny(lookup, Task.Delay(RelistMs, cancellationToken)) != lookup)
+        {
+            var listing = await source.Topics.ListAsync(cancellationToken).At(ClusterCalls.Source);
+            if (partitions.Select(each => each.Name.Topic).Except(listing.Select(topic => topic.Name)).Any())
+            {
+                session.NeedsDiscovery.Set();
+                return;
+            }
+        }
+
+        var ends = await lookup;
         session.Post(() =>
         {
             var measured = partitions.Select(each => each.Partition).ToHashSet();
