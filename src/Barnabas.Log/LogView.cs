@@ -300,6 +300,14 @@ public sealed class LogView
                 if (found.Start < found.End)
                 {
                     slice = CreateSlice(found, maxBytes, minOneBatch);
+
+                    // The residency check above has covered the end of the slice, unless its only batch exceeds the size limit.
+                    if (limit == ReadLimit.LogEnd && !TryVerifyEnd(found, slice.Bytes, mayWait || slice.Bytes.Length <= maxBytes))
+                    {
+                        slice = LogSlice.Empty(fetchOffset);
+                        return false;
+                    }
+
                     isLeaseTransferred = !slice.Bytes.IsEmpty;
                     return true;
                 }
@@ -315,6 +323,12 @@ public sealed class LogView
 
         return true;
     }
+
+    // A follower or a move continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a
+    // corrupt one would make the new replica skip intact records. A reader at the end of the log has nothing to skip.
+    private bool TryVerifyEnd(in Range range, in FileSlice bytes, bool mayWait) =>
+        bytes.IsEmpty || (bytes.End == range.End && range.Index == Segments.Length - 1)
+        || Segments[range.Index].TryVerifyLastBatch(bytes.Position, bytes.End, range.End, GetNextOffset(range.Index), mayWait);
 
     /// <summary>Returns the readable byte range within one segment.</summary>
     private Range FindRange(int index, long fetchOffset, ReadLimit limit)

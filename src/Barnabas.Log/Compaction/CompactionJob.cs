@@ -57,7 +57,7 @@ public sealed class CompactionJob : IDisposable
         _options = input.Options;
         _plan = input.Plan;
         _sources = _plan.View.Segments[.._plan.View.FindSegmentIndex(_plan.FirstUncleanableOffset)];
-        _reader = new SegmentBatchReader(_options.Memory.IoBytes);
+        _reader = new SegmentBatchReader(_plan.View, _options.Memory.IoBytes);
         _map = new OffsetMap(_options.Memory, _options.Hash, _plan.FirstUncleanableOffset - _plan.FirstDirtyOffset);
         _segmentIndex = _plan.View.FindSegmentIndex(_plan.FirstDirtyOffset);
         EndOffset = _plan.FirstDirtyOffset;

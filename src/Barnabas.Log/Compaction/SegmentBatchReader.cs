@@ -5,15 +5,16 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// Reads the batches of sealed segments in order and verifies their checksums, so that corrupt data never gets a new checksum. Owned by its
-/// compaction job, which keeps the segments open.
+/// Reads the batches of sealed segments in order and verifies their checksums and offsets, so that corrupt data never gets a new checksum.
+/// Owned by its compaction job, which keeps the view's segments open.
 /// </summary>
-internal sealed class SegmentBatchReader(int windowBytes)
+internal sealed class SegmentBatchReader(LogView view, int windowBytes)
 {
     private byte[] _window = [];
     private Segment? _segment;
     private int _windowStart, _windowLength, _next;
     private int _batchStart, _length;
+    private long _nextOffset, _endOffset;
 
     /// <summary>The current batch. Valid until the next call to <see cref="MoveNext"/>.</summary>
     internal ReadOnlySpan<byte> Batch => _window.AsSpan(_batchStart, _length);
@@ -26,6 +27,7 @@ internal sealed class SegmentBatchReader(int windowBytes)
         _segment = segment;
         _next = position;
         _windowLength = 0;
+        (_nextOffset, _endOffset) = (segment.BaseOffset, view.GetNextOffset(view.FindSegmentIndex(segment.BaseOffset)));
     }
 
     /// <summary>Advances to the next batch. Returns false at the end of the segment, or after setting <see cref="Error"/>.</summary>
@@ -55,6 +57,13 @@ internal sealed class SegmentBatchReader(int windowBytes)
             return Stop("is a batch with an invalid checksum");
         }
 
+        // The checksum does not cover the base offset.
+        if (frame.BaseOffset < _nextOffset || frame.BaseOffset >= _endOffset || frame.LastOffset >= _endOffset)
+        {
+            return Stop("is a batch whose offsets are out of order");
+        }
+
+        _nextOffset = frame.LastOffset + 1;
         _batchStart = _next - _windowStart;
         _next += _length;
         header = frame.Header;

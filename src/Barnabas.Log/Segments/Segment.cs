@@ -261,6 +261,32 @@ internal sealed class Segment
         return known > 0 ? known : ScanToBoundary(start, maxBytes, end);
     }
 
+    /// <summary>
+    /// Verifies that the last batch between two boundaries ends before the next batch, and before <paramref name="nextOffset"/>. Without
+    /// <paramref name="mayWait"/>, returns false if that would wait for the disk.
+    /// </summary>
+    /// <exception cref="CorruptLogException">The offsets are out of order.</exception>
+    internal bool TryVerifyLastBatch(int start, int boundary, int end, long nextOffset, bool mayWait)
+    {
+        Span<byte> buffer = stackalloc byte[4096 + StoredBatch.HeaderBytes];
+        var from = Math.Max(start, Offsets.FindLastPosition(start, boundary - 1));
+        if (!mayWait && !Data.IsResident(from, (int)Math.Min(end, (long)boundary + buffer.Length) - from))
+        {
+            return false;
+        }
+
+        var scan = Scan(from, end, buffer);
+        for (var lastOffset = -1L; scan.NextPosition <= boundary && scan.MoveNext(out var batch); lastOffset = batch.LastOffset)
+        {
+            if (batch.BaseOffset <= lastOffset || (scan.Position < boundary && batch.LastOffset >= nextOffset))
+            {
+                throw new CorruptLogException($"{GetPath(SegmentNames.Data)}: the offsets at byte {scan.Position} are out of order");
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Scans the batches from a boundary to <paramref name="end"/>, skipping corrupt ranges.</summary>
     internal BatchScan Scan(int position, int end, Span<byte> buffer) => new(Data, position, end, buffer, CorruptRanges);
 

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
 using Barnabas.Protocol.Records;
@@ -169,6 +170,27 @@ public sealed class LogCopyTests : IDisposable
         Assert.True(copy.Reconcile(source.View));
         source.CleanAll();
         Assert.False(copy.Reconcile(source.View));
+    }
+
+    [Theory, InlineData(1, 2), InlineData(1, -2), InlineData(200, 8), InlineData(200, -1), InlineData(1 << 20, 8)]
+    public void Copy_stops_at_a_corrupt_base_offset_and_skips_no_batch(int chunkBytes, int change)
+    {
+        AppendMany(_source, 30, epoch: 0);
+        var path = _source.GetPath(_source.Log.View.ListSealedSegments()[1].BaseOffset, ".log");
+        var intact = File.ReadAllBytes(path);
+        var position = 0;
+        foreach (var header in LogFixture.ParseHeaders(intact))
+        {
+            var bytes = intact.ToArray();
+            BatchStamp.SetBaseOffset(bytes.AsSpan(position), header.BaseOffset + change);
+            File.WriteAllBytes(path, bytes);
+            position += (int)header.SizeBytes;
+
+            using var target = new LogFixture { Config = Config };
+            using var copy = new LogCopy(target.Log, _source.Log.View, chunkBytes);
+            Assert.True(Xunit.Record.Exception(() => CopyAll(copy)) is CorruptLogException or InvalidOperationException);
+            Assert.InRange(copy.Log.LogEndOffset, 1, header.BaseOffset);
+        }
     }
 
     private static void AppendMany(LogFixture log, int count, int epoch)

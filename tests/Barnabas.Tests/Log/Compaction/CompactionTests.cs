@@ -329,6 +329,41 @@ public sealed class CompactionTests : IDisposable
         Assert.Empty(Files(".cleaned"));
     }
 
+    [Theory, InlineData(0, 1), InlineData(1, 0), InlineData(2, 3), InlineData(1, 1L << 40), InlineData(2, long.MaxValue)]
+    public void Batch_with_a_corrupt_base_offset_fails_the_job(int index, long baseOffset)
+    {
+        Array.ForEach(["a=1", "b=1", "a=2"], record => _log.Append(record));
+        _log.Roll();
+        var path = _log.Fixture.GetPath(0, ".log");
+        var bytes = File.ReadAllBytes(path);
+        BatchStamp.SetBaseOffset(bytes.AsSpan(index * (bytes.Length / 3)), baseOffset);
+        File.WriteAllBytes(path, bytes);
+
+        using var job = _log.Begin();
+        Assert.Equal(CompactionStep.Failed, job.Step(1 << 20));
+        Assert.Contains("out of order", job.Error);
+    }
+
+    [Fact]
+    public void Paused_log_is_not_compacted()
+    {
+        _log.Append("a=1");
+        _log.Append("a=2");
+        _log.Roll();
+        using (var job = _log.Begin())
+        {
+            _log.Log.Compaction.IsPaused = true;
+            Assert.Equal(CompactionStep.Cleaned, job.Step(1 << 20));
+            Assert.Null(_log.Log.Compaction.Swap(job));
+        }
+
+        Assert.False(_log.Clean());
+        Assert.Equal(2, _log.Read().Count);
+        _log.Log.Compaction.IsPaused = false;
+        Assert.True(_log.Clean());
+        Assert.Single(_log.Read());
+    }
+
     [Fact]
     public void Log_append_time_is_preserved()
     {
