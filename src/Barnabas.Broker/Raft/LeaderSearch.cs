@@ -77,6 +77,7 @@ internal sealed class LeaderSearch
             Report("this node has an active controller again");
         }
 
+        _context.Node.Committed.Conflict.Delete();
         _failTimer.Cancel();
         (_conflict, _olderEpoch, _lostMs, _hasReportedLoss) = (null, null, null, false);
     }
@@ -92,6 +93,7 @@ internal sealed class LeaderSearch
             + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
             + "the only complete copy. Restore the controllers' directories, "
             + "or see 'Conflicting metadata histories' in docs/operate/controller-quorum.md";
+        _context.Node.Committed.Conflict.Create(message);
         if (!hasOtherControllers)
         {
             throw new IOException(message);

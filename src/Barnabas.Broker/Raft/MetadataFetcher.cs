@@ -65,6 +65,7 @@ internal sealed class MetadataFetcher
 
     // The leader whose log has been compared with the local log. The comparison is valid only while the connection stays open.
     private (int Epoch, int Id)? _compared;
+    private Comparison _comparison;
     private long _catchUpOffset = -1;
 
     public MetadataFetcher(QuorumContext context, MetadataExecutor executor, QuorumPeers peers, VoterAddresses voterAddresses, Action drain)
@@ -75,6 +76,18 @@ internal sealed class MetadataFetcher
             peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Authentication = peers.Credentials };
         _retryTimer = new LoopTimer(context.Loop, () => EndFetch(null));
         Search = new LeaderSearch(context, executor, peers);
+    }
+
+    private enum Comparison
+    {
+        /// <summary>No comparison needs to be repeated.</summary>
+        Done,
+
+        /// <summary>The leader did not return the batch. Its log may have been shorter, and may grow before the next fetch.</summary>
+        Inconclusive,
+
+        /// <summary>The leader's log has since reached the end of the local log, and is being compared again.</summary>
+        Repeated,
     }
 
     /// <summary>Tracks why this node has no leader.</summary>
@@ -257,23 +270,29 @@ internal sealed class MetadataFetcher
         {
             Download(new SnapshotId(partition.SnapshotId.EndOffset, partition.SnapshotId.Epoch));
         }
+        else if (_comparison == Comparison.Inconclusive)
+        {
+            (_compared, _comparison) = (null, Comparison.Repeated);
+            EndFetch(null);
+        }
         else
         {
             Append(partition.Records ?? [], partition.HighWatermark);
         }
     }
 
-    // A response without records indicates a divergence or a snapshot. It passes here, because the normal fetch reports the same again.
+    // A response without records indicates a divergence or a snapshot, which the normal fetch then reports.
     private void Compare(in RecordBatchHeader localBatch, ReadOnlySpan<byte> records)
     {
-        if (RecordBatchHeader.TryRead(records, out var leaderBatch)
-            && CommittedMetadata.CompareBatches(localBatch, leaderBatch) is { } conflict)
+        var hasBatch = RecordBatchHeader.TryRead(records, out var leaderBatch);
+        if (hasBatch && CommittedMetadata.CompareBatches(localBatch, leaderBatch) is { } conflict)
         {
             Reject(conflict);
             return;
         }
 
         (_compared, _leader) = (CurrentLeader, _target);
+        _comparison = hasBatch || _comparison == Comparison.Repeated ? Comparison.Done : Comparison.Inconclusive;
         EndFetch(null);
     }
 
@@ -321,7 +340,7 @@ internal sealed class MetadataFetcher
             return;
         }
 
-        _compared = null;
+        (_compared, _comparison) = (null, Comparison.Done);
         _executor.PostExclusive(() => EndFetch(() =>
         {
             // A node that was elected in the meantime must keep the log that it was elected with.
@@ -340,6 +359,7 @@ internal sealed class MetadataFetcher
             return;
         }
 
+        _comparison = Comparison.Done;
         var (node, validate) = (_context.Dependencies, _context.Node.Committed.CreateSnapshotValidator());
         _executor.PostJob(() =>
         {
@@ -469,7 +489,7 @@ internal sealed class MetadataFetcher
             _voterAddresses.Forget(_followed.Id, target);
         }
 
-        (_leader, _compared) = (null, null);
+        (_leader, _compared, _comparison) = (null, null, Comparison.Done);
         Search.OnFailure(Servers);
         _nextServerIndex++;
         _retryTimer.Set(_peers.RetryBackoffMs);

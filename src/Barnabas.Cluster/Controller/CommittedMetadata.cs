@@ -20,6 +20,7 @@ public sealed class CommittedMetadata
         (_dependencies, _replica, _raft) = (dependencies, replica, raft);
         File = new CommittedOffsetFile(dependencies.Disk, dependencies.MetadataDirectory);
         _offsetAtStart = File.Load(replica.Log);
+        Conflict = new ConflictFile(dependencies.Disk, dependencies.MetadataDirectory);
 
         // Kafka and older Barnabas versions do not write the committed-offset file, so also infer the offset from the brokers: a broker is
         // unfenced, or stops cleanly, only after its registration is committed.
@@ -34,6 +35,9 @@ public sealed class CommittedMetadata
 
     /// <summary>Persists <see cref="Offset"/> across restarts.</summary>
     public CommittedOffsetFile File { get; }
+
+    /// <summary>Persists the rejection of a leader across restarts.</summary>
+    public ConflictFile Conflict { get; }
 
     /// <summary>All records below this offset are known to be committed.</summary>
     public long Offset => Math.Max(_offsetAtStart, _raft.HighWatermark);
@@ -76,10 +80,13 @@ public sealed class CommittedMetadata
     }
 
     /// <summary>
-    /// Returns a description of the conflict if the leader's snapshot does not end after the committed records; otherwise null.
+    /// Returns the reason that the leader's snapshot must not be downloaded, or null. The snapshot of a forked history can pass every
+    /// validation, so a node that knows of a fork accepts none.
     /// </summary>
-    public string? CheckSnapshot(SnapshotId id) => id.EndOffset > Offset ? null
-        : $"the metadata is committed up to offset {Offset}, but the leader would replace it with a snapshot up to offset {id.EndOffset}";
+    public string? CheckSnapshot(SnapshotId id) => id.EndOffset <= Offset
+        ? $"the metadata is committed up to offset {Offset}, but the leader would replace it with a snapshot up to offset {id.EndOffset}"
+        : Conflict.Exists ? $"{Conflict.FilePath} records an earlier conflict, and the leader offers only a snapshot, which cannot refute it"
+        : null;
 
     /// <summary>
     /// Creates the function that validates a downloaded snapshot against the local metadata, and that any thread may call. Returns null if

@@ -137,17 +137,10 @@ internal sealed class OperatedHost
     {
         var files = Copy().SelectMany(copy => copy.Files).ToLookup(file => Path.GetDirectoryName(file.Path)!, file => file.Bytes);
         bool Has(string directory, byte[] bytes) => files[directory].Any(file => file.AsSpan().IndexOf(bytes) >= 0);
-        var strays = files.Select(directory => directory.Key)
-            .Where(name => _world.MayInstallForkedSnapshot && name.EndsWith("-stray", StringComparison.Ordinal)).ToList();
         return
         [
-            .. _world.Acknowledged
-                .Where(record => Has($"{record.Topic}-{record.Partition}", record.Bytes) || strays.Exists(name => Has(name, record.Bytes)))
-                .Select(record => record.Value),
-            .. _world.Topics
-                .Where(topic => Has(MetadataLog.DirectoryName, topic.IdBytes)
-                    || strays.Exists(name => Has(name, System.Text.Encoding.UTF8.GetBytes($"{topic.Id}"))))
-                .Select(topic => $"the metadata of {topic}"),
+            .. _world.Acknowledged.Where(record => Has($"{record.Topic}-{record.Partition}", record.Bytes)).Select(record => record.Value),
+            .. _world.Topics.Where(topic => Has(MetadataLog.DirectoryName, topic.IdBytes)).Select(topic => $"the metadata of {topic}"),
         ];
     }
 
@@ -165,9 +158,7 @@ internal sealed class OperatedHost
             exit = e;
         }
 
-        // A forked history can give a topic's name to another topic, whose creation must then leave the existing directory alone.
-        var error = Node?.HandlerErrors.FirstOrDefault(
-            error => !_world.MayInstallForkedSnapshot || !error.Contains(nameof(PartitionNameException), StringComparison.Ordinal));
+        var error = Node?.HandlerErrors.FirstOrDefault();
         Invariant.NodeHealthy.Require(error is null, $"node {Id}: a handler failed: {error}");
         if (exit is not null)
         {

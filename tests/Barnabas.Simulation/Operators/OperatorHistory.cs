@@ -129,7 +129,6 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
                 _repair = target.IsController ? null : () => { };
                 break;
             case Mistake.RestoreControllers:
-                world.MayInstallForkedSnapshot = world.TakesSnapshots;
                 Array.ForEach(most, host => host.Stop(Random.Chance(0.5)));
                 Array.ForEach(most, host => Replace(host, _backups[host]));
                 break;

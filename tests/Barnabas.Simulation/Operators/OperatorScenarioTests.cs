@@ -91,6 +91,34 @@ public sealed class OperatorScenarioTests
     }
 
     [Fact]
+    public void Broker_that_has_seen_a_fork_accepts_no_snapshot_after_a_restart()
+    {
+        var world = new OperatorWorld(2, ClusterLayout.OneController, takesSnapshots: true);
+        world.StartAll();
+        var (other, broker, controller) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
+        world.AddTopic("shared", maxReplicas: 1);
+        var (backup, otherBackup) = (controller.Copy(), other.Copy());
+        world.AddTopic("orders");
+        world.RunFor(500);
+        Array.ForEach([controller, other, broker], host => host.Stop(isClean: false));
+        controller.Replace(backup);
+        other.Replace(otherBackup);
+        Array.ForEach([controller, broker, other], host => host.Start());
+        world.Require(() => broker.Node is null && other.IsOpen, "the broker exits");
+
+        // The forked history still has the broker's registration, and replaces its log with a snapshot.
+        for (var i = 0; i < 40; i++)
+        {
+            world.AddTopic($"later{i}");
+        }
+
+        broker.Start();
+        world.Require(() => broker.Node is null or { IsOpen: true }, "the broker starts or exits");
+        broker.Check();
+        Assert.Contains("history-conflict records an earlier conflict", broker.Exits[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Committed_records_without_partitions_survive_a_restored_controller()
     {
         var world = Start(ClusterLayout.OneController);

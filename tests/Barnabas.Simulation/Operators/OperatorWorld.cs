@@ -158,12 +158,6 @@ internal sealed class OperatorWorld
             }),
     ];
 
-    /// <summary>
-    /// Whether a node may receive the snapshot of a forked history. No check can always recognize one, so the node keeps the partitions
-    /// that the snapshot lacks as stray directories.
-    /// </summary>
-    public bool MayInstallForkedSnapshot { get; set; }
-
     /// <summary>Creates a topic on the running brokers and writes to it. Returns whether both succeeded.</summary>
     public bool TryAddTopic(string name, int maxReplicas = int.MaxValue)
     {
