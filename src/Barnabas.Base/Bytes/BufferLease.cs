@@ -11,6 +11,9 @@ public sealed unsafe class BufferLease
 {
     private const int PageBytes = 4096;
 
+    [ThreadStatic]
+    private static HashSet<BufferLease>? _tracked;
+
     private readonly BufferPool? _pool;
     private readonly int _leadBytes;
     private int _references;
@@ -30,6 +33,7 @@ public sealed unsafe class BufferLease
         _leadBytes = ((PageBytes / 2) - (int)memory) & slackBytes;
         Pointer = memory + _leadBytes;
         _references = 1;
+        Track();
     }
 
     /// <summary>The address of the first byte. It changes only when the block is resized.</summary>
@@ -74,6 +78,7 @@ public sealed unsafe class BufferLease
             return;
         }
 
+        Track();
         Poison();
         if (_pool is null || !_pool.TryReturn(this))
         {
@@ -91,10 +96,32 @@ public sealed unsafe class BufferLease
 #endif
     }
 
+    /// <summary>
+    /// Runs an action, and in a debug build then frees the blocks that it has rented on this thread and not released. A simulated node that
+    /// crashes releases nothing.
+    /// </summary>
+    internal static void RunAndFree(Action action)
+    {
+        var tracked = _tracked = [];
+        try
+        {
+            action();
+        }
+        finally
+        {
+            _tracked = null;
+            foreach (var lease in tracked)
+            {
+                lease.Free();
+            }
+        }
+    }
+
     internal void Reactivate()
     {
         Check.That(_references == 0 && Pointer != null);
         _references = 1;
+        Track();
     }
 
     /// <summary>Grows the block and keeps its contents. The block must be unpooled and have a single reference.</summary>
@@ -110,6 +137,9 @@ public sealed unsafe class BufferLease
         NativeMemory.Free(Pointer - _leadBytes);
         Pointer = null;
     }
+
+    [System.Diagnostics.Conditional("DEBUG")]
+    private void Track() => _ = _references > 0 ? _tracked?.Add(this) : _tracked?.Remove(this);
 
     private void CheckAlive() => Check.That(Volatile.Read(ref _references) > 0);
 

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Bytes;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Runs;
 using Xunit.Abstractions;
@@ -132,7 +133,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         Invariant? violated = null;
         try
         {
-            (run ?? world.Run)();
+            BufferLease.RunAndFree(run ?? world.Run);
         }
         catch (Exception e)
         {

@@ -71,6 +71,7 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
             response.ErrorCode is ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetOutOfRange or ErrorCode.UnknownTopicId
                 or ErrorCode.OffsetNotAvailable or ErrorCode.UnknownTopicOrPartition,
             $"{source} of {ledger} at offset {_positions[ledger]}: {response.ErrorCode}");
+        var aborted = response.AbortedTransactions?.ToList() ?? [];
         foreach (var bytes in CommittedLogModel.SplitBatches(response.Records ?? []))
         {
             var batch = LoggedBatch.Read(bytes, source)[0];
@@ -81,14 +82,18 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
             ledger.Verify(bytes, batch, source);
             _positions[ledger] = batch.LastOffset + 1;
 
+            // A consumer hides the producer's batches from a listed offset up to the next abort marker.
+            bool IsListed(FetchResponse.AbortedTransaction each) =>
+                each.ProducerId == batch.ProducerId && each.FirstOffset <= batch.BaseOffset;
+            aborted.RemoveAll(each => batch is { IsControl: true, IsAbort: true } && IsListed(each));
+
             // A replica that starts within a transaction does not know its earlier batches.
             if (isReadCommitted && batch is { IsControl: false, Offsets.Length: > 0 } && batch.BaseOffset >= ledger.DeletedEnd)
             {
-                var isCommitted = ledger.Find(batch.BaseOffset)!.Decision;
-                var isListed = response.AbortedTransactions?.Exists(
-                    aborted => aborted.ProducerId == batch.ProducerId && aborted.FirstOffset <= batch.BaseOffset) == true;
+                var isShown = !aborted.Exists(IsListed);
                 Invariant.FetchResult.Require(
-                    isCommitted == true || (isCommitted == false && isListed), $"{source} shows {batch} of {ledger} as committed");
+                    ledger.Find(batch.BaseOffset)!.Decision == isShown,
+                    $"{source} shows {batch} of {ledger} as {(isShown ? "committed" : "aborted")}");
             }
         }
     }

@@ -90,7 +90,7 @@ internal sealed class ClusterLedger(WholeClusterWorld cluster, FeaturePlan plan,
         var source = isWorkload ? origin?.Get(topic, partition) : null;
         var ledger = new PartitionLedger($"{cluster.Prefix}{topic}-{partition}", isCompacted, source)
         {
-            HasRetention = !isMain || plan.Has(Feature.Retention),
+            HasRetention = isMain ? plan.Has(Feature.Retention) : !isCompacted,
         };
         if (isWorkload)
         {
