@@ -55,6 +55,7 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
         clients.Send("start-streams group.protocol=streams");
         clients.Send($"start-groups {string.Join(' ', ShareGroups)}");
         clients.Run("sync");
+        await WaitForAssignmentsAsync(admin);
         var (members, features) = (await DescribeMembersAsync(admin), await DescribeFeaturesAsync(admin));
         var types = (await admin.Groups.ListAsync()).Select(group => group.Kind).Distinct().Order();
         Assert.Equal([GroupKind.Classic, GroupKind.Consumer, GroupKind.Share, GroupKind.Streams], types);
@@ -69,7 +70,10 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
             {
                 Replace(node, index + 1, kind);
                 await UseSharesWithEveryPlacementAsync(admin, clients, tryNewGroups: index == 0);
-                Assert.Equal(members, await DescribeMembersAsync(admin));
+                var current = await DescribeMembersAsync(admin);
+                Assert.True(members.SequenceEqual(current),
+                    $"node {index + 1} became {kind}, and {string.Join(", ", members.Except(current))} "
+                    + $"became {string.Join(", ", current.Except(members))}");
                 Assert.Equal(features, await DescribeFeaturesAsync(admin));
                 Report($"the clients run on {string.Join(", ", _nodes.Select(each => each.Kind))}");
             }
@@ -85,6 +89,18 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
         Assert.All(Enumerable.Range(0, WorkloadProcess.Partitions), partition => Polling.Until(() => _nodes
             .Select(node => File.ReadAllBytes(Path.Join(node.DataFolder, $"{WorkloadProcess.Topic}-{partition}", $"{0:D20}.log")))
             .DistinctBy(Convert.ToBase64String).Count() == 1, "byte-identical replicas"));
+    }
+
+    // Kafka computes assignments in the background, so a member can have all partitions while its group is already in a later epoch.
+    private static async Task WaitForAssignmentsAsync(Admin admin)
+    {
+        foreach (var id in (string[])["consumer", WorkloadProcess.Application, .. ShareGroups])
+        {
+            GroupInfo? group = null;
+            await Polling.Until(
+                () => group is { Members: [var member] } && group.Epoch == group.AssignmentEpoch && member.Epoch == group.Epoch,
+                async () => group = await admin.Groups.DescribeAsync(id));
+        }
     }
 
     private static async Task<List<string>> DescribeMembersAsync(Admin admin)
