@@ -15,7 +15,7 @@ internal sealed class DirectoryMaintenance
     private const int MinBatches = 8, MaxBatchLogs = 4000;
     private readonly Checkpoints _checkpoints;
     private readonly Func<IReadOnlyList<Replica>> _replicas;
-    private readonly Func<IEnumerable<TopicPartition>> _unrecovered;
+    private readonly StartupLogLoader _loader;
     private IOException? _error;
     private bool _hasFailedLogs;
 
@@ -25,8 +25,8 @@ internal sealed class DirectoryMaintenance
     {
         Directory = directory;
         _replicas = () => replicas.Table.Snapshot(directory.Health);
-        _unrecovered = () => loader.Recovering.Where(log => log.Directory == directory).Select(log => log.Found.Partition);
-        _checkpoints = new Checkpoints(directory.Files, _replicas, _unrecovered)
+        _loader = loader;
+        _checkpoints = new Checkpoints(directory.Files, _replicas, ListUnopened)
         {
             GetArriving = () => replicas.Moves.GetArriving(directory),
         };
@@ -75,7 +75,7 @@ internal sealed class DirectoryMaintenance
         if (IsHealthy)
         {
             // The next startup would trust a log that was never recovered, or that was not closed.
-            return !_unrecovered().Any() && !_hasFailedLogs;
+            return (Directory.Files.WasClean || !ListUnopened().Any()) && !_hasFailedLogs;
         }
 
         foreach (var replica in _replicas())
@@ -85,6 +85,10 @@ internal sealed class DirectoryMaintenance
 
         return false;
     }
+
+    // A log whose recovery fails becomes unopened before it stops recovering, so this order cannot miss it.
+    private IEnumerable<TopicPartition> ListUnopened() =>
+        _loader.Recovering.Where(log => log.Directory == Directory).Select(log => log.Found.Partition).ToList().Concat(Directory.Unopened);
 
     private void RunIfHealthy(Action action)
     {

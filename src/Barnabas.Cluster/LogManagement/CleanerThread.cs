@@ -126,7 +126,7 @@ internal sealed class CleanerThread
             Abort();
             return;
         }
-        catch (IOException e) when (DirectoryHealth.IsDiskFailureOnRead(e))
+        catch (IOException e) when (DirectoryHealth.IsDiskFailure(e))
         {
             OnIoError(replica, e);
             return;

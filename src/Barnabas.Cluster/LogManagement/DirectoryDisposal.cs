@@ -175,6 +175,10 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             dependencies.Report(
                 $"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
         }
+        catch (IOException e) when (!DirectoryHealth.IsDiskFailure(e))
+        {
+            dependencies.Report($"{operation} failed: {e.Message}");
+        }
         catch (IOException e)
         {
             directory.Health.Fail(operation, e);

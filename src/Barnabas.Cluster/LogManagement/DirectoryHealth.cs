@@ -41,14 +41,12 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// </summary>
     internal Action<Replica>? OutOfSpace { get; set; }
 
-    /// <summary>Returns whether the operating system has reported that the disk failed.</summary>
-    public static bool IsDiskFailure(Exception error) => error is IOException and not CorruptLogException;
-
     /// <summary>
-    /// Like <see cref="IsDiskFailure"/>, for a read. A missing or inaccessible file affects only its readers, and nothing has been lost.
+    /// Returns whether an operation on one partition's files has shown that the disk failed. Files that are corrupt, missing or
+    /// inaccessible affect only their partition.
     /// </summary>
-    public static bool IsDiskFailureOnRead(Exception error) =>
-        IsDiskFailure(error) && error is not (FileNotFoundException or DiskAccessException);
+    public static bool IsDiskFailure(Exception error) =>
+        error is IOException and not (CorruptLogException or FileNotFoundException or DirectoryNotFoundException or DiskAccessException);
 
     /// <summary>Writes a log's staged batches, and records their size and latency. Runs on the log's shard.</summary>
     /// <exception cref="IOException">The disk failed or is full.</exception>

@@ -42,6 +42,7 @@ internal sealed class FoundLogs
     public void AddClosed(ReplicaDirectory directory, PartitionDirectory partition)
     {
         _closed.Add(partition.Partition);
+        directory.Unopened = [.. directory.Unopened, partition.Partition];
         _unclaimed[partition.Partition] = [.. _unclaimed.GetValueOrDefault(partition.Partition, []), (directory, partition)];
     }
 
@@ -80,6 +81,7 @@ internal sealed class FoundLogs
         {
             closed(directory, partition);
             _closed.Remove(partition.Partition);
+            directory.Unopened = [.. directory.Unopened.Where(name => name != partition.Partition)];
         }
 
         foreach (var found in _byName.Values.SelectMany(logs => logs))

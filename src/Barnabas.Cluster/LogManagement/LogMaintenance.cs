@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -63,7 +64,7 @@ public sealed class LogMaintenance
     {
         _loop = loop;
         _replicas = replicas;
-        _jobs = new MaintenanceQueue(loop, disk.Health);
+        _jobs = new MaintenanceQueue(loop, disk.Health, OnJobFailed);
         _intervals = intervals;
         _disk = disk;
     }
@@ -137,7 +138,7 @@ public sealed class LogMaintenance
             () =>
             {
                 job.Run();
-                RemoveLater(job.Remove, delayMs);
+                RemoveLater(replica, job.Remove, delayMs);
                 done();
             });
     }
@@ -193,10 +194,38 @@ public sealed class LogMaintenance
         var nowMs = GetAgeClockMs();
         foreach (var replica in _replicas())
         {
-            if (replica.Failure is null && RetentionPlan.Create(replica.View, replica.State.Config, nowMs) is { } plan)
+            var view = replica.View;
+            try
             {
-                replica.Shard.Loop.Post(new ActionTask(() => Delete(replica, plan)));
+                if (replica.Failure is null && RetentionPlan.Create(view, replica.State.Config, nowMs) is { } plan)
+                {
+                    replica.Shard.Loop.Post(new ActionTask(() => Delete(replica, plan)));
+                }
             }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                replica.ReadFailed(e, view);
+            }
+        }
+    }
+
+    // The files may lack what the job should have made durable. The log must therefore not be closed cleanly, even if its replica is
+    // already offline because the broker is stopping.
+    private void OnJobFailed(PartitionLog log, Exception error)
+    {
+        var replica = _replicas().FirstOrDefault(each => each.Log == log);
+        if (replica is { Failure: null })
+        {
+            replica.Shard.Loop.Post(new ActionTask(() =>
+            {
+                replica.Shard.OnFailure(replica, error);
+                log.Fail();
+            }));
+        }
+        else if (replica is not null)
+        {
+            log.Fail();
+            _disk.Health.Failures.Report(FailureKind.Replica, $"{log.Partition}", error);
         }
     }
 
@@ -209,7 +238,7 @@ public sealed class LogMaintenance
             Enqueue(replica, job.Abandon, () =>
             {
                 job.Rename();
-                RemoveLater(job.Remove, delayMs);
+                RemoveLater(replica, job.Remove, delayMs);
                 replica.Shard.Loop.Post(new ActionTask(replica.Flushes.OnDeleteEnded));
             });
         }
@@ -256,8 +285,20 @@ public sealed class LogMaintenance
         _removals.Clear();
     }
 
-    private void RemoveLater(Action remove, long delayMs)
+    private void RemoveLater(Replica replica, Action removeFiles, long delayMs)
     {
+        Action remove = () =>
+        {
+            try
+            {
+                removeFiles();
+            }
+            catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
+            {
+                // The log no longer uses these files, and the next startup deletes them.
+                replica.ReadFailed(e);
+            }
+        };
         var timer = new ActionTimer(() =>
         {
             _removals.Remove(remove);

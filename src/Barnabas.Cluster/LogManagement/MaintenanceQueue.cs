@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Log;
@@ -7,7 +8,7 @@ namespace Barnabas.Cluster.LogManagement;
 /// <summary>A change to the files of a log.</summary>
 /// <param name="Log">The log.</param>
 /// <param name="Run">Performs the change. May run again after a <see cref="ResourceExhaustedException"/>.</param>
-/// <param name="Drop">Releases the job's resources if it will never run, because the partition was removed or its directory failed.</param>
+/// <param name="Drop">Releases the job's resources if it will never run, because its log was removed or has failed.</param>
 internal readonly record struct MaintenanceJob(PartitionLog Log, Action Run, Action Drop);
 
 /// <summary>
@@ -19,12 +20,16 @@ internal sealed class MaintenanceQueue
     private const long RetryUs = 500_000;
     private readonly Loop _loop;
     private readonly DirectoryHealth _health;
+    private readonly Action<PartitionLog, Exception> _logFailed;
     private readonly ActionTimer _retryTimer;
+    private readonly HashSet<PartitionLog> _failedLogs = [];
     private Queue<MaintenanceJob> _jobs = new();
     private bool _isEnding;
 
-    public MaintenanceQueue(Loop loop, DirectoryHealth health)
+    /// <summary>Creates an empty queue. <paramref name="logFailed"/> is called if a job fails although the disk is healthy.</summary>
+    public MaintenanceQueue(Loop loop, DirectoryHealth health, Action<PartitionLog, Exception> logFailed)
     {
+        _logFailed = logFailed;
         _loop = loop;
         _health = health;
         _retryTimer = new ActionTimer(RunAll);
@@ -43,6 +48,7 @@ internal sealed class MaintenanceQueue
     /// <summary>Drops the jobs of a removed log, which must not run after another log has taken its directory name.</summary>
     public void Drop(PartitionLog log)
     {
+        _failedLogs.Remove(log);
         var waiting = _jobs;
         _jobs = new Queue<MaintenanceJob>(waiting.Where(job => job.Log != log));
         foreach (var job in waiting.Where(job => job.Log == log))
@@ -70,7 +76,7 @@ internal sealed class MaintenanceQueue
         while (_jobs.TryPeek(out var job))
         {
             // A failed flush is never retried, because a later fsync can succeed after the data was lost.
-            if (_health.Failure is not null)
+            if (_health.Failure is not null || _failedLogs.Contains(job.Log))
             {
                 _jobs.Dequeue();
                 job.Drop();
@@ -88,9 +94,14 @@ internal sealed class MaintenanceQueue
                 _loop.Timers.Set(_retryTimer, _loop.NowUs + RetryUs);
                 return;
             }
-            catch (IOException e)
+            catch (IOException e) when (DirectoryHealth.IsDiskFailure(e))
             {
                 _health.Fail($"{job.Log.Partition}", e);
+            }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                _failedLogs.Add(job.Log);
+                _logFailed(job.Log, e);
             }
         }
     }

@@ -1,11 +1,12 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
 /// A log directory of a running broker: its files, its health, and the shards dedicated to its replicas. Immutable except for the partition
-/// count, which is owned by <see cref="LocalReplicas"/>.
+/// count and the unopened partitions, which are owned by <see cref="LocalReplicas"/>.
 /// </summary>
 public sealed class ReplicaDirectory(LogDirectory files, DirectoryHealth health, ShardSet shards)
 {
@@ -20,6 +21,13 @@ public sealed class ReplicaDirectory(LogDirectory files, DirectoryHealth health,
 
     /// <summary>Whether the directory has not failed. Thread-safe.</summary>
     public bool IsOnline => health.Failure is null;
+
+    /// <summary>The partitions that are stored here, but could not be opened. Any thread may read the list.</summary>
+    public IReadOnlyList<TopicPartition> Unopened
+    {
+        get => Volatile.Read(ref field);
+        internal set => Volatile.Write(ref field, value);
+    } = [];
 
     /// <summary>
     /// The number of partitions stored in or moving to this directory. A new partition goes to the directory with the fewest.

@@ -155,8 +155,8 @@ public sealed class LocalReplicas
         foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
         {
             directory.Health.Guard(() => directory.Files.PruneCheckpoints(directory.Files.Partitions
-                .Where(found => found.Error is not null || found.TopicId is null
-                    || found.TopicId == _image.Topics.Find(found.Partition.Topic)?.Id)
+                .Where(found => _image.Topics.Find(found.Partition.Topic) is { } topic
+                    && (found.TopicId == topic.Id || (found.TopicId is null && found.Error is not null)))
                 .Select(found => found.Partition).ToHashSet()));
         }
     }
@@ -298,7 +298,7 @@ public sealed class LocalReplicas
             directory.Health.OnResourceExhausted(e);
             _dependencies.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _dependencies.Loop.NowUs + RetryUs);
         }
-        catch (CorruptLogException e)
+        catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
         {
             replica.Log.Fail();
             directory.Health.Failures.Report(FailureKind.Replica, $"{replica.Partition}", e);

@@ -126,7 +126,7 @@ public sealed class PartitionShard
     /// <summary>Handles a failed read. Unless the operating system has reported an I/O error, it has affected only its reader.</summary>
     internal void OnReadFailure(Replica replica, Exception error)
     {
-        if (DirectoryHealth.IsDiskFailureOnRead(error))
+        if (DirectoryHealth.IsDiskFailure(error))
         {
             OnFailure(replica, error);
         }

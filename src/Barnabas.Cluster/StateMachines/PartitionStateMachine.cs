@@ -156,7 +156,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         }
         catch (Exception e) when (ContainedFailures.CanContain(e))
         {
-            if (DirectoryHealth.IsDiskFailureOnRead(e))
+            if (DirectoryHealth.IsDiskFailure(e))
             {
                 _replica.ReadFailed(e);
             }

@@ -213,7 +213,8 @@ public sealed class LogDirectory : IDisposable
     public JournalReplayResult? ReplayJournal(bool discardsMissing = false)
     {
         JournalReserve.Release();
-        return HasJournal ? new JournalReplay(_disk, Path, Partitions, discardsMissing).Run() : null;
+        var mode = discardsMissing ? ReplayMode.DiscardMissing : ReplayMode.Complete;
+        return HasJournal ? new JournalReplay(_disk, Path, Partitions, mode).Run() : null;
     }
 
     /// <summary>
@@ -221,7 +222,7 @@ public sealed class LogDirectory : IDisposable
     /// <c>meta.properties</c> or checkpoints, and only warns about missing partition directories.
     /// </summary>
     public static JournalReplayResult ReplayJournal(IDisk dryRunDisk, string path) =>
-        new JournalReplay(dryRunDisk, path, DirectoryListing.Read(dryRunDisk, path, null).Partitions, discardsMissing: true).Run();
+        new JournalReplay(dryRunDisk, path, DirectoryListing.Read(dryRunDisk, path, null).Partitions, ReplayMode.DryRun).Run();
 
     /// <summary>The disk space that is set aside for the shared journal's cached bytes.</summary>
     public JournalReserve JournalReserve { get; }

@@ -17,11 +17,24 @@ public sealed record JournalReplayResult(long Bytes, int PartitionCount, IReadOn
         $"replayed {Bytes} bytes of {PartitionCount} partition{(PartitionCount == 1 ? "" : "s")} from the shared journal";
 }
 
+/// <summary>What a replay does with the records of a partition whose directory is missing.</summary>
+internal enum ReplayMode
+{
+    /// <summary>The replay fails.</summary>
+    Complete,
+
+    /// <summary>The records are deleted with the journal.</summary>
+    DiscardMissing,
+
+    /// <summary>The records are omitted, on a disk that discards its changes.</summary>
+    DryRun,
+}
+
 /// <summary>
 /// Copies the entries that a crash left in the shared journal to their segments, and then deletes the journal. It runs before the logs are
 /// recovered, and can be repeated after an interruption. Owned by the thread that runs it once; blocks.
 /// </summary>
-internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyList<PartitionDirectory> partitions, bool discardsMissing)
+internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyList<PartitionDirectory> partitions, ReplayMode mode)
 {
     private const int MaxPendingBytes = 32 << 20, FilesPerSync = 256;
     private readonly Dictionary<(Uuid TopicId, int Partition), PartitionDirectory> _partitions = [];
@@ -194,8 +207,8 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
 
         var names = string.Join(", ", _missing.Take(5).Select(missing => $"partition {missing.Partition} of topic ID {missing.TopicId}"))
             + (_missing.Count > 5 ? $" and {_missing.Count - 5} more" : "");
-        _warnings.Add(discardsMissing
-            ? $"discarded the journal's records for {names}"
+        _warnings.Add(mode == ReplayMode.DiscardMissing ? $"discarded the journal's records for {names}"
+            : mode == ReplayMode.DryRun ? $"the journal also has records for {names}, but the partition directory is missing or unreadable"
             : throw new CorruptLogException(
                 $"{directory} has records for {names}, but the partition directory is missing or unreadable. Restore the directory, or "
                 + $"discard those records with 'barnabas log replay --discard-missing {logDirectory}'"

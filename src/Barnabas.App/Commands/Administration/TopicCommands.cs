@@ -307,14 +307,10 @@ internal static class TopicCommands
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                 .ConfigureAwait(false);
             var table = new Table("topic", "partitions", "records");
-            TopicPartition[] online = [.. topics.SelectMany(topic => topic.GetPartitionsWithLeader())];
-            var starts = await admin.Topics.GetBeginningOffsetsAsync(online, token).ConfigureAwait(false);
-            var ends = await admin.Topics.GetEndOffsetsAsync(online, token).ConfigureAwait(false);
-            foreach (var topic in topics)
+            var counts = await Task.WhenAll(topics.Select(topic => CountRecordsAsync(admin, topic, token))).ConfigureAwait(false);
+            foreach (var (topic, count) in topics.Zip(counts))
             {
-                var counted = topic.GetPartitionsWithLeader();
-                object records = counted.Length < topic.Partitions.Count ? "unknown" : counted.Sum(each => ends[each] - starts[each]);
-                table.Add(topic.Name, topic.Partitions.Count, records);
+                table.Add(topic.Name, topic.Partitions.Count, (object?)count ?? "unknown");
             }
 
             if (topics.Count == 0)
@@ -327,5 +323,27 @@ internal static class TopicCommands
                 Console.Error.WriteLine("deleted");
             }
         });
+    }
+
+    // Returns null if a partition is unavailable, which must not prevent the deletion of its topic.
+    private static async Task<long?> CountRecordsAsync(Admin admin, TopicInfo topic, CancellationToken token)
+    {
+        var partitions = topic.GetPartitionsWithLeader();
+        if (partitions.Length < topic.Partitions.Count)
+        {
+            return null;
+        }
+
+        try
+        {
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
+            var ends = await admin.Topics.GetEndOffsetsAsync(partitions, token).ConfigureAwait(false);
+            return partitions.Sum(each => ends[each] - starts[each]);
+        }
+        catch (BarnabasException exception)
+        {
+            Console.Error.WriteLine($"cannot count the records of {topic.Name}: {exception.Message}");
+            return null;
+        }
     }
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
@@ -219,7 +220,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 return error == ErrorCode.None || ReportFailure(move, $"reading the log failed with {error}");
             }
         }
-        catch (IOException e)
+        catch (Exception e) when (ContainedFailures.CanContain(e))
         {
             move.Source.ReadFailed(e);
             return ReportFailure(move, e.Message);
@@ -320,7 +321,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             move.To.Health.OnResourceExhausted(e);
             ReportFailure(move, e.Message);
         }
-        catch (CorruptLogException e)
+        catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
         {
             ReportFailure(move, e.Message);
         }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client;
 using Barnabas.Client.Administering.Diagnosis;
@@ -20,7 +21,9 @@ public sealed class ContainmentTests : IAsyncLifetime
 {
     private const int Records = 30, ValueBytes = 100_000;
     private readonly FaultyDisk _disk = new(new FileDisk());
-    private readonly TestNode _node = TestNode.With(["data"], "log.segment.bytes=1048576", "offsets.topic.num.partitions=1");
+    private readonly TestNode _node = TestNode.With(
+        ["data"], "log.segment.bytes=1048576", "offsets.topic.num.partitions=1", "log.initial.task.delay.ms=0",
+        "log.retention.check.interval.ms=100");
 
     private string FirstSegment => _node.At($"data/t-0/{0:D20}.log");
 
@@ -101,6 +104,44 @@ public sealed class ContainmentTests : IAsyncLifetime
         Assert.Equal(Records + 1, Fetch(0, offset: 0).HighWatermark);
     }
 
+    [Theory, InlineData("denied"), InlineData("bug")]
+    public async Task Exception_in_a_flush_takes_the_replica_offline_until_a_restart_recovers_it(string cause)
+    {
+        _disk.Before = (call, path) =>
+            Throw(call == "sync" ? path : "", cause == "bug" ? new InvalidOperationException(cause) : new DiskAccessException(cause));
+        Produce(0, valueBytes: 1_000_000);
+        await AssertContained("t-0 is offline on broker 1", cause);
+        _disk.Before = null;
+        await _node.Stop();
+        Assert.False(File.Exists(_node.At("data/.kafka_cleanshutdown")));
+        await _node.Start();
+        await Polling.Until(() => Produce(0) == ErrorCode.None, () => Task.Delay(10));
+    }
+
+    [Fact]
+    public async Task Exception_in_the_retention_check_leaves_the_partition_online()
+    {
+        // After a restart, the check loads the time index.
+        await _node.Stop();
+        _disk.BeforeRead = path =>
+            Throw(path == Path.ChangeExtension(FirstSegment, "timeindex") ? path : "", new DiskAccessException("denied"));
+        await _node.Start();
+        await AssertContained("reading t-0 failed on broker 1", "denied");
+        Assert.Equal(ErrorCode.None, Produce(0));
+    }
+
+    [PeerFact(Need.Unix)]
+    public async Task Removed_partition_directory_fails_only_its_partition_and_its_topic_can_be_deleted()
+    {
+        Directory.Move(_node.At("data/t-0"), _node.At("removed"));
+        Assert.Equal(ErrorCode.KafkaStorageError, Produce(0, valueBytes: 1_000_000));
+        await AssertContained("t-0 is offline on broker 1", "t-0");
+        await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{_node.Port}" });
+        await admin.Topics.DeleteAsync(["t"]);
+        _node.CreateTopic("t", partitions: 2);
+        await Polling.Until(() => Produce(0) == ErrorCode.None, () => Task.Delay(10));
+    }
+
     [Fact]
     public async Task Foreign_file_in_the_place_of_the_next_segment_is_kept_and_fails_only_its_partition()
     {
@@ -143,6 +184,15 @@ public sealed class ContainmentTests : IAsyncLifetime
         await Polling.Until(() => client.Produce("T", 1, batch).ErrorCode == ErrorCode.None, () => Task.Delay(10));
         Assert.NotEqual(ErrorCode.None, client.Produce("T", 0, batch).ErrorCode);
         await AssertContained("creating T-0 failed on broker 1", "differ only in letter case");
+
+        // The short timeout is for the offsets of T-0. On a stalled host, it can also end an earlier request.
+        var errors = "";
+        string[] delete = ["topic", "delete", "T", "--brokers", $"127.0.0.1:{_node.Port}", "-X", "default.api.timeout.ms=1000"];
+        await Polling.Until(
+            () => errors.Contains("cannot count the records of T", StringComparison.Ordinal),
+            async () => errors = (await InProcessCommands.RunAsync(delete)).Errors);
+        await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{_node.Port}" });
+        await admin.Topics.DeleteAsync(["T"]);
         Assert.Equal(before, FolderFingerprint.Compute(_node.At("data/t-0")));
     }
 

@@ -51,7 +51,7 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
                 break;
             case StatisticsKind.MirroredReleases when message.Positions.Count == 1:
                 request.ExemptIfBroker();
-                lookups.Post(new ActionTask(() => request.Complete(MirroredReleases.Search(statistics.Sources.Replicas, message))));
+                request.CompleteOn(lookups, () => MirroredReleases.Search(statistics.Sources.Replicas, message));
                 break;
             case StatisticsKind.Mirrors when message.Positions.Count > 0:
                 Respond(mirrors.DescribeCleanedOffsets(message.Positions));

@@ -43,6 +43,25 @@ public sealed class InaccessiblePartitionTests : IAsyncLifetime
         Assert.Equal((ErrorCode.None, 1L), Produce(0));
     }
 
+    [Theory, InlineData("list", true), InlineData("create", true), InlineData("list", false), InlineData("create", false)]
+    public async Task Inaccessible_partition_keeps_its_checkpoints_and_its_need_for_recovery(string call, bool wasClean)
+    {
+        var (marker, starts) = (_node.At("a/.kafka_cleanshutdown"), _node.At("a/log-start-offset-checkpoint"));
+        await File.WriteAllTextAsync(starts, "0\n1\nt 0 1\n");
+        if (!wasClean)
+        {
+            File.Delete(marker);
+        }
+
+        DenyAccess(_node.At("a/t-0"), call);
+        await _node.Start();
+        Polling.Until(() => Leader(0) == -1);
+        await _node.Stop();
+        Assert.Contains("t 0 1", await File.ReadAllLinesAsync(starts));
+        Assert.Contains("t 0 1", await File.ReadAllLinesAsync(_node.At("a/recovery-point-offset-checkpoint")));
+        Assert.Equal(wasClean, File.Exists(marker));
+    }
+
     [Fact]
     public async Task Inaccessible_partition_that_is_moved_away_restarts_empty()
     {
