@@ -85,8 +85,9 @@ public sealed class CommittedMetadata
     /// </summary>
     public string? CheckSnapshot(SnapshotId id) => id.EndOffset <= Offset
         ? $"the metadata is committed up to offset {Offset}, but the leader would replace it with a snapshot up to offset {id.EndOffset}"
-        : Conflict.Exists ? $"{Conflict.FilePath} records an earlier conflict, and the leader offers only a snapshot, which cannot refute it"
-        : null;
+        : Conflict.Exists
+            ? $"{Conflict.FilePath} records an earlier conflict, and the leader offers only a snapshot, which cannot refute it"
+            : null;
 
     /// <summary>
     /// Creates the function that validates a downloaded snapshot against the local metadata, and that any thread may call. Returns null if

@@ -96,7 +96,7 @@ public sealed class OperatorScenarioTests
         var world = new OperatorWorld(2, ClusterLayout.OneController, takesSnapshots: true);
         world.StartAll();
         var (other, broker, controller) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
-        world.AddTopic("shared", maxReplicas: 1);
+        world.AddTopic("common", maxReplicas: 1);
         var (backup, otherBackup) = (controller.Copy(), other.Copy());
         world.AddTopic("orders");
         world.RunFor(500);
