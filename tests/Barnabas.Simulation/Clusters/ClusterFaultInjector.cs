@@ -193,6 +193,8 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
             RemoveVoter();
         }
 
+        // The loop below alone would draw each kind too rarely for a short campaign.
+        Degrade(Pick());
         if (Random.Chance(0.7))
         {
             DeposeLeader();
@@ -304,39 +306,50 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
                 host.Stop(crashKind);
                 break;
             case 4:
+                Isolate(host);
+                break;
+            default:
+                Degrade(host);
+                break;
+        }
+    }
+
+    // These faults leave the node running and connected to most of the cluster.
+    private void Degrade(ClusterHost host)
+    {
+        switch (Random.Next(6))
+        {
+            case 0:
                 world.Faults.Add("slow disk");
                 world.Log($"node {host.Id} has a slow disk");
                 host.Loops.Slowness = 30;
                 break;
-            case 5:
+            case 1:
                 // The clock may lag the clients' clock, but not so far that the broker rejects their timestamps as being in the future.
                 var aheadMs = Random.Next(86_400_000) - 3_000_000;
                 world.Faults.Add("clock jump");
                 world.Log($"the clock of node {host.Id} is set ahead by {aheadMs} ms");
                 host.TrustedTime.Jump(world.Clock.WallMs + aheadMs - host.Clock.WallMs);
                 break;
-            case 6:
+            case 2:
                 var other = hosts[Random.Next(hosts.Length)];
                 world.Faults.Add("one-way partition");
                 world.Log($"traffic from node {host.Id} to node {other.Id} is blocked");
                 Network.Block(host.Address, other.Address);
                 Flap(host, other, Random.Next(3) * 4);
                 break;
-            case 7:
+            case 3:
                 PauseProcess(host);
                 break;
-            case 8:
+            case 4:
                 world.Faults.Add("slow link");
                 world.Log($"node {host.Id} has a slow network");
                 host.Wire.MaxDelayUs = 20_000 + Random.Next(400_000);
                 break;
-            case 9:
+            default:
                 world.Faults.Add("connections broken");
                 world.Log($"the connections of node {host.Id} break");
                 BreakConnections(host, 40);
-                break;
-            default:
-                Isolate(host);
                 break;
         }
     }
