@@ -96,6 +96,13 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             return;
         }
 
+        // Only the future log tells the next startup of the move, so it must not wait for the throttle.
+        if (move.Copy is null && !TryOnDestination(move, () => Open(move, move.Source.View)))
+        {
+            Abort(move);
+            return;
+        }
+
         // Pauses are short, so that a new rate or a cancellation takes effect promptly.
         if (GetPauseUs() is > 0 and var pauseUs)
         {
@@ -207,12 +214,12 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     {
         bytes = 0;
         var nowMs = dependencies.Loop.NowWallMs;
-        if (!TryOnDestination(move, () => (move.Copy ?? Open(move, source)).Follow(source, nowMs)))
+        var copy = move.Copy!;
+        if (!TryOnDestination(move, () => copy.Follow(source, nowMs)))
         {
             return false;
         }
 
-        var copy = move.Copy!;
         try
         {
             if (!copy.Read(source, out var error))
@@ -239,7 +246,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         return isValid || ReportFailure(move, "the log contains a batch that cannot be copied");
     }
 
-    private LogCopy Open(ReplicaMove move, LogView source)
+    private void Open(ReplicaMove move, LogView source)
     {
         var (config, nowMs) = (move.Source.State.Config, dependencies.Loop.NowWallMs);
         var opened = move.Leftover is { } leftover
@@ -251,8 +258,6 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         {
             copy.Log.TruncateFully(source.LogStartOffset, nowMs);
         }
-
-        return copy;
     }
 
     // Always returns false.

@@ -178,6 +178,19 @@ public sealed class MoveEndTests : IDisposable
     }
 
     [Fact]
+    public void Move_that_waits_for_the_throttle_leaves_a_future_log_for_the_next_startup()
+    {
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.CreateTopic("u", id: 8);
+        var (to, name) = _fixture.Find("u")!.Shard.Health == _fixture.A.Health ? (_fixture.B, "b") : (_fixture.A, "a");
+        Assert.Equal(ErrorCode.None, _fixture.RequestMove(to, "u"));
+        _fixture.Pump();
+        _fixture.StopMoves();
+        Assert.Contains(_fixture.ListDirectory(name), log => log.StartsWith("u-0.", StringComparison.Ordinal)
+            && log.EndsWith("-future", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Topic_deletion_aborts_a_move_that_is_copying()
     {
         _fixture.MoveSlowly(_fixture.B);
