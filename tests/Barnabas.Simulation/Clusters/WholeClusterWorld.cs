@@ -584,9 +584,10 @@ internal sealed class WholeClusterWorld
         var partitions = node.Image.Topics.All.SelectMany(topic => topic.Partitions.Select((p, index) => (topic.Name, index, p)))
             .Where(each => each.Name == FaultedTopic || each.p.Isr.Length < each.p.Replicas.Length)
             .Select(each => $"{each.Name}-{each.index} has leader {each.p.Leader}, ISR {string.Join(' ', each.p.Isr)}");
-        var replicas = node.Replicas.Where(replica => Topics.Contains(replica.Partition.Topic)).Select(replica =>
+        var replicas = node.Replicas.Select(replica =>
             $"{replica.Partition}: {replica.View.LogStartOffset} to {replica.View.HighWatermark} of {replica.View.LogEndOffset} "
-                + $"in epoch {replica.State.LeaderEpoch}");
+                + $"with epochs {string.Join(' ', replica.View.Epochs.Entries.ToArray().Select(e => $"{e.Epoch}@{e.StartOffset}"))} "
+                + $"in epoch {replica.State.LeaderEpoch}{(replica.Failure is { } failure ? $", {failure}" : "")}");
         return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";
     }

@@ -79,7 +79,10 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     {
         ConfirmedCount++;
         log.Used |= Feature.ShareGroups;
-        _entries[offset].Confirmed ??= (world.Clock.MonotonicUs, world.GetReplicas(partition).Max(replica => replica.State.LeaderEpoch));
+
+        // A response can arrive while all nodes are down. No deposed leader is left then.
+        _entries[offset].Confirmed ??=
+            (world.Clock.MonotonicUs, world.GetReplicas(partition).Max(replica => (int?)replica.State.LeaderEpoch) ?? 0);
     }
 
     /// <summary>Verifies that each record of the log was finished for a reason, after the stored state says that all are.</summary>
