@@ -94,7 +94,7 @@ internal sealed class ReplicaFetcher
                 return;
             }
 
-            Unfollow(replica);
+            Unfollow(before.Replica);
         }
 
         var followed = new FollowedPartition(replica, leaderEpoch, OnApplied);
@@ -105,8 +105,10 @@ internal sealed class ReplicaFetcher
 
     private void Unfollow(Replica replica)
     {
-        if (_partitions.Remove((replica.TopicId, replica.Partition.Partition), out var followed))
+        // After a move between log directories, the old replica's shard can report its end after the new replica was added.
+        if (_partitions.TryGetValue((replica.TopicId, replica.Partition.Partition), out var followed) && followed.Replica == replica)
         {
+            _partitions.Remove(followed.Key);
             followed.BackoffTimer?.Cancel();
             _catchUp.Release(followed);
             Forget(followed);
