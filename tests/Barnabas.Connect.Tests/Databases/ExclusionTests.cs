@@ -49,7 +49,8 @@ public sealed class ExclusionTests
         await capture.StopAsync();
 
         await capture.ResetAsync("snapshot");
-        Assert.Empty(await FindEntriesAsync(capture));
+        Assert.Contains("columns.exclude matches no column", await capture.FailAsync());
+        capture.Query("CREATE TABLE users (id int PRIMARY KEY, card varchar(9))");
         await capture.StartAsync();
         await AssertHiddenAsync(capture, "clients");
     }

@@ -24,20 +24,15 @@ internal static class CaptureCheckCommand
         return CaptureFile.CreateCommand("check", Description, [format], async (settings, parsed, cancellationToken) =>
         {
             var check = new CaptureCheck(settings);
-            Finding? kafkaError = null;
+            await check.CheckDatabaseAsync(cancellationToken).ConfigureAwait(false);
             try
             {
                 await CaptureFile.CheckBrokersAsync(settings, cancellationToken).ConfigureAwait(false);
+                await check.CheckTopicsAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (IOException unreachable)
             {
-                kafkaError = new Finding(IsError: true, unreachable.Message);
-            }
-
-            await check.RunAsync(readsKafka: kafkaError is null, cancellationToken).ConfigureAwait(false);
-            if (kafkaError is not null)
-            {
-                check.Findings.Add(kafkaError);
+                check.Findings.Add(new Finding(IsError: true, unreachable.Message));
             }
 
             if (parsed.GetValue(format) is { } json)

@@ -14,7 +14,6 @@ internal sealed class Committer(
     private long _committedMs = long.MinValue / 2;
     private long _openedMs;
     private bool _isOpen;
-    private string[]? _storedErrors;
 
     /// <summary>The position after the last complete database transaction.</summary>
     public SourcePosition Position { get; set; } = position;
@@ -29,8 +28,7 @@ internal sealed class Committer(
     public bool HasUnfinishedChanges { get; set; }
 
     /// <summary>True if records or state wait for a commit.</summary>
-    public bool HasWork =>
-        _isOpen || tables.HasChanges || publisher.Bytes > 0 || !ReferenceEquals(_storedErrors, activation.Status.Current.ToleratedErrors);
+    public bool HasWork => _isOpen || tables.HasChanges || publisher.Bytes > 0;
 
     public bool HasAdvanced => !ReferenceEquals(_committed, Position) && !_committed.Contains(Position);
 
@@ -82,9 +80,7 @@ internal sealed class Committer(
         {
             Split = split.GetCounts(), Fingerprint = Position.Fingerprint,
         }));
-        var current = Advance(activation.Status.Current);
-        _storedErrors = current.ToleratedErrors;
-        writer.SetState(StateTopic.StatusKey, StateRecords.Write(current));
+        writer.SetState(StateTopic.StatusKey, StateRecords.Write(Advance(activation.Status.Current)));
         await publisher.Tails.WriteAsync(writer);
         await writer.CommitAsync();
 
