@@ -120,6 +120,7 @@ public sealed class FlushJob
             WriteIndexes(_disk, segment);
             FaultPoint.Here("flush.before-sealed-sync");
             segment.Data.Sync();
+            segment.RollMarker?.Delete(_disk);
         }
 
         if (Active is not null)

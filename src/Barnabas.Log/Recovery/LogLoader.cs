@@ -22,6 +22,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     private readonly List<SegmentLease> _leases = [];
     private readonly List<LostRecords> _lost = [];
     private readonly List<string> _rebuilt = [];
+    private readonly List<RollMarker> _markers = [];
     private List<string> _corruptSwaps = [];
     private LeaderEpochs _epochs = LeaderEpochs.Empty;
     private LeaderEpochs _storedEpochs = LeaderEpochs.Empty;
@@ -75,6 +76,12 @@ internal sealed class LogLoader(LogOpenRequest request)
             {
                 newSegment.Reserve(request.Config.SegmentBytes);
             }
+        }
+
+        // Only the scanned sealed segments are flushed again, which deletes their markers.
+        foreach (var marker in _markers.Except(_segments.SkipLast(1).Select(segment => segment.RollMarker)))
+        {
+            marker!.Delete(_disk);
         }
 
         return Finish(logStart, snapshots);
@@ -159,6 +166,10 @@ internal sealed class LogLoader(LogOpenRequest request)
             {
                 baseOffsets.Add(offset);
             }
+            else if (RollMarker.Parse(_directory, entry) is { } marker)
+            {
+                _markers.Add(marker);
+            }
         }
 
         return baseOffsets;
@@ -223,6 +234,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         _epochs = epochs;
         _segments.Add(segment);
         _scanned.Add(segment);
+        segment.RollMarker = _markers.Find(marker => marker.BaseOffset == segment.BaseOffset);
         _logEnd = scan.NextOffset;
         var isTorn = scan.ValidBytes < fileBytes;
         FaultPoint.Here("recover.before-indexes");
@@ -305,13 +317,16 @@ internal sealed class LogLoader(LogOpenRequest request)
         return lease;
     }
 
-    // If the file ends before the next segment's base offset, records are lost even though no byte is corrupt. Compacted logs are exempt,
-    // because offset gaps are normal there.
+    // If the last scanned segment ends before the next one, records are lost even though no byte is corrupt. In a compacted log, offset
+    // gaps are normal, so only a marker proves that.
+    private bool IsEndMissing(long nextBase) => _segments[^1].RollMarker is { } marker
+        ? nextBase > _logEnd && _segments[^1].SizeBytes < marker.SizeBytes
+        : nextBase > Math.Max(_logEnd, request.RecoveryPoint) && (request.Config.Cleanup & CleanupPolicy.Compact) == 0;
+
     private void RecordMissingEnd(long nextBase)
     {
         var isRecorded = _lost.Count > 0 && _lost[^1].NextOffset == nextBase;
-        if (RemovesHoles && !isRecorded && nextBase > Math.Max(_logEnd, request.RecoveryPoint)
-            && (request.Config.Cleanup & CleanupPolicy.Compact) == 0)
+        if (RemovesHoles && !isRecorded && IsEndMissing(nextBase))
         {
             _lost.Add(new LostRecords(_logEnd, nextBase));
         }
@@ -319,12 +334,11 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     /// <summary>
     /// Returns whether the log must end here because a power failure lost the end of this unflushed segment. Continuing at the next segment
-    /// would leave an offset gap. A gap is accepted only to keep later valid batches that cannot be fetched from another replica. Compacted
-    /// logs are exempt, because offset gaps are normal there.
+    /// would leave an offset gap. A gap is accepted only to keep later valid batches that cannot be fetched from another replica.
     /// </summary>
     private bool HasLostTail(List<long> baseOffsets, int index) =>
-        !request.IsClean && index < baseOffsets.Count - 1 && baseOffsets[index + 1] > Math.Max(_logEnd, request.RecoveryPoint)
-        && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && (TruncatesAtHole || !HasValidBatchAfter(baseOffsets, index));
+        !request.IsClean && index < baseOffsets.Count - 1 && IsEndMissing(baseOffsets[index + 1])
+        && (TruncatesAtHole || !HasValidBatchAfter(baseOffsets, index));
 
     /// <summary>
     /// Returns whether a later segment starts with a valid batch. If so, invalid bytes at the end of this segment are corruption, not a

@@ -47,7 +47,8 @@ internal static class PartitionDirectoryRepair
 
         DeleteAll(disk, directory, listing, name => name.EndsWith(SegmentNames.Cleaned, StringComparison.Ordinal) || IsTemporary(name));
         var corrupt = SwapRecovery.Finish(disk, directory, listing, firstCleaned);
-        DeleteAll(disk, directory, disk.List(directory), name => name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal));
+        DeleteAll(disk, directory, disk.List(directory), name =>
+            name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal) && !name.EndsWith(RollMarker.Suffix, StringComparison.Ordinal));
         return corrupt;
     }
 

@@ -91,6 +91,7 @@ public sealed class DeleteJob
             }
         }
 
+        Array.ForEach(_segments, segment => segment.RollMarker?.Delete(_disk));
         FaultPoint.Here("delete.before-directory-sync");
         _disk.SyncDirectory(_directory);
     }

@@ -64,6 +64,9 @@ internal sealed class Segment
     /// </summary>
     internal int IndexedBytes { get; set; } = -1;
 
+    /// <summary>The marker that a flush, a truncation or a deletion must delete, or null. Set before the segment is sealed.</summary>
+    internal RollMarker? RollMarker { get; set; }
+
     /// <summary>The largest timestamp in the first batch, from which the segment's age is measured, or -1 if unknown.</summary>
     internal long FirstTimestampMs { get; private set; } = -1;
 

@@ -221,6 +221,10 @@ internal sealed class SegmentWriter
     private void RollTo(long baseOffset, byte[] producerSnapshot, LogConfig config)
     {
         WriteBack();
+        if (config.Cleanup.HasFlag(CleanupPolicy.Compact))
+        {
+            RollMarker.Create(_disk, Active);
+        }
 
         // The new segment is created first, so that the active segment is unchanged if the disk is full.
         FaultPoint.Here("roll.before-create");

@@ -37,6 +37,7 @@ internal static class Truncation
             disk.Delete(segment.GetPath(suffix));
         }
 
+        segment.RollMarker?.Delete(disk);
         FaultPoint.Here("truncate.before-snapshots");
         DeleteSnapshotsAbove(disk, segment.Directory, logEnd);
 
@@ -120,6 +121,8 @@ internal static class Truncation
         {
             disk.Delete(segment.GetPath(suffix));
         }
+
+        segment.RollMarker?.Delete(disk);
     }
 
     /// <summary>

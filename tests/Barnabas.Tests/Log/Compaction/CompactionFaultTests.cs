@@ -48,6 +48,9 @@ public sealed class CompactionFaultTests
             log.Log.Publish(log.Log.LogEndOffset);
             Assert.Equal(records, Latest(log));
             seen.Add(string.Join(' ', log.Batches().Select(b => b.BaseOffset)));
+
+            // The segments that were not flushed before the crash keep their roll markers until now.
+            log.Flush();
             Assert.Empty(Leftovers(log));
             log.CleanAll();
             CleanLater(log, () => log.CleanAll());
