@@ -300,6 +300,12 @@ internal sealed class ReplicaFetcher
         task.LogStartOffset = response.LogStartOffset;
         task.Diverging = response.DivergingEpoch >= 0 ? new EpochEntry(response.DivergingEpoch, response.DivergingEndOffset) : null;
         task.ResetsLog = false;
+        if (task.Diverging is not null)
+        {
+            // The truncation ignores the response's offsets, and the leader repeats them only for a partition that is new in the session.
+            Forget(followed);
+        }
+
         followed.Replica.Shard.Loop.Post(task);
     }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
@@ -155,6 +156,9 @@ internal sealed class WholeClusterWorld
 
     /// <summary>The connections of the clients that do not authenticate.</summary>
     public PeerConnectionPool Connections => _connections;
+
+    /// <summary>The address of all clients.</summary>
+    public IPAddress ClientAddress => _clientWire.Address;
 
     /// <summary>The topics of the workload, whose partitions the operator reassigns.</summary>
     public string[] Topics { get; init; } = [Topic];

@@ -92,6 +92,9 @@ internal sealed class SimNode
     /// <summary>The handlers of the broker listener. Available once the node is ready.</summary>
     public HandlerTable Apis => _core.Network.BrokerApis;
 
+    /// <summary>The broker of a node that is open.</summary>
+    public BrokerStage Broker => _core.Broker!;
+
     /// <summary>The group coordinators. Available once the node is ready.</summary>
     public GroupCoordinators Groups => _core.Broker!.Coordinators.Groups;
 

@@ -1,0 +1,69 @@
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Replication;
+using Barnabas.Messages;
+using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Nodes;
+
+namespace Barnabas.Simulation.Clusters;
+
+/// <summary>Tests sequences of events in a follower that the campaigns reach only once in several hundred seeds.</summary>
+public sealed class FollowerTests
+{
+    private readonly WholeClusterWorld _world = new(
+        0, cutsPowerOfAll: false, ClusterKind.DedicatedControllers, maxLagMs: 600_000,
+        shape: new HostShape { Directories = [SimEnvironment.DataPath, "/sim/more"] });
+
+    private readonly ClusterHost _leader;
+
+    public FollowerTests()
+    {
+        _world.Bootstrap();
+        _world.CreateTopic();
+        var writer = new ClusterWriter(_world, 0, _world.Connections, _world.Random.Split());
+        writer.Start();
+        _world.RunUntil(() => writer.Acknowledged.Count > 2, "records are committed");
+        _leader = _world.Hosts.Single(host => host.Node!.Find(_world.TopicId, 0)?.State.IsLeader == true);
+    }
+
+    [Fact]
+    public void Follower_of_an_idle_partition_learns_the_high_watermark_after_a_truncation()
+    {
+        var replica = _leader.Node!.Find(_world.TopicId, 0)!;
+        _world.Hosts.ToList().ForEach(other => _world.Network.Block(_leader.Address, other.Address));
+        _world.RunUntil(() => replica.View.LogEndOffset > replica.View.HighWatermark, "the leader has unreplicated records");
+        _leader.Stop(StopKind.ProcessCrash);
+        _world.Network.Heal();
+
+        // The writer's retry must not reach the next leader.
+        _world.Hosts.ToList().ForEach(host => _world.Network.Block(_world.ClientAddress, host.Address));
+        _world.RunFor(WholeClusterWorld.SettledMs);
+        _leader.Start();
+        _world.RunUntil(() => _world.AreInSync() && _world.AreEqual(), "all replicas have the high watermark");
+        Assert.Contains(WholeClusterChecker.FollowerTruncated, _world.Faults.Kinds.Keys);
+    }
+
+    [Fact]
+    public void Moved_follower_keeps_fetching_if_the_removal_of_its_old_replica_arrives_late()
+    {
+        var follower = _world.Hosts.First(host => host != _leader);
+        var old = follower.Node!.Find(_world.TopicId, 0)!;
+        var target = _world.Shape.Directories.Single(path => path != Path.GetDirectoryName(old.Log.DirectoryPath));
+        var request = new AlterReplicaLogDirsRequest
+        {
+            Dirs = [new() { Path = target, Topics = [new() { Name = WholeClusterWorld.Topic, Partitions = [0] }] }],
+        };
+        _world.SendAndWait<AlterReplicaLogDirsResponse>(request, reply => reply.Results[0].Partitions[0].ErrorCode, follower.Id);
+        RunUntilFollowerPasses(() => old.View.LogEndOffset);
+
+        // Every change of the partition, such as its new directory or a smaller ISR, would add the new replica again.
+        _world.RunFor(WholeClusterWorld.SettledMs);
+        var end = follower.Node.Find(_world.TopicId, 0)!.View.LogEndOffset;
+        var replication = PrivateField<BrokerStage, BrokerReplication>.Get(follower.Node.Broker);
+        var fetchers = PrivateField<BrokerReplication, ReplicaFetchers>.Get(replication);
+        PrivateField<ReplicaFetchers, Dictionary<int, ReplicaFetcher>>.Get(fetchers)[_leader.Id].Remove(old);
+        RunUntilFollowerPasses(() => end + 30);
+
+        void RunUntilFollowerPasses(Func<long> getOffset) =>
+            _world.RunUntil(() => follower.Node.Find(_world.TopicId, 0)?.View.LogEndOffset > getOffset(), "the new replica fetches");
+    }
+}
