@@ -47,10 +47,17 @@ public sealed class MirrorLeader
 
     /// <summary>
     /// Returns the offset from which no record can have replaced an earlier one, or -1. The cleaner records its progress only after a whole
-    /// run, so every sealed segment of a compacted topic counts. Thread-safe.
+    /// run, so every sealed segment of a compacted topic counts. So does every record that some replica may have copied from another log,
+    /// which may already have been compacted. Thread-safe.
     /// </summary>
-    public static long GetCleanedOffset(Replica replica) => Math.Max(
-        replica.View.FirstDirtyOffset, replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact) ? replica.View.ActiveSegmentOffset : -1);
+    public static long GetCleanedOffset(Replica replica)
+    {
+        var (state, view) = (replica.State, replica.View);
+        var copiedEnd =
+            Math.Min(view.LogEndOffset, state.IsLeader && state.ReplicaCount == 1 ? replica.Term.StartOffset : long.MaxValue);
+        var isCompacted = state.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
+        return Math.Max(view.FirstDirtyOffset, isCompacted ? Math.Max(view.ActiveSegmentOffset, copiedEnd) : -1);
+    }
 
     /// <summary>Returns the partition's status, or null unless this node leads it and the topic is read-only. Call on the shard.</summary>
     public DescribeStatisticsResponse.Mirrored? Describe()

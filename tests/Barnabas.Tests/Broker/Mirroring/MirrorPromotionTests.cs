@@ -98,12 +98,20 @@ public sealed class MirrorPromotionTests : MirrorSites
     [InlineData("", 9, "its log ends at 6")]
     [InlineData("", 4, "that offset is inside a batch")]
     [InlineData("cleanup.policy=compact segment.ms=1 min.compaction.lag.ms=999999999", 3, "its log may be compacted up to 5")]
-    public async Task Failback_truncates_nothing_if_the_result_could_differ_from_the_source(string settings, long end, string reason)
+    [InlineData("cleanup.policy=compact", 3, "its log may be compacted up to 6", true)]
+    public async Task Failback_truncates_nothing_if_the_result_could_differ_from_the_source(
+        string settings, long end, string reason, bool hasNewLeader = false)
     {
         await StartMirrorAsync(settings);
         await West.PromoteAsync();
         East.Produce(East.CreateBatch(new BatchOptions(), "a=3", "b=4"));
         East.Write("c=5");
+        if (hasNewLeader)
+        {
+            await East.KillAsync();
+            await East.RestartAsync();
+        }
+
         await FreezeEastAsync();
         await East.SetTopicAsync($"barnabas.mirror.state=truncating barnabas.mirror.ends={end}");
 
