@@ -179,7 +179,9 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         }
 
         world.Faults.Add(LastIsrMemberLost);
-        InjectPowerLoss(last, mayLoseDisk: true);
+
+        // A topic that a failback has just recreated may never have had another ISR member. Only an unclean election would recover it.
+        InjectPowerLoss(last, mayLoseDisk: !world.Checker.IsTopicTruncated);
         last.Start();
         world.RunUntil(() => last.Node!.IsOpen, $"node {last.Id} restarts");
         RunForRandomTime(1000);

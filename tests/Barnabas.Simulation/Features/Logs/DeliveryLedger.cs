@@ -53,7 +53,7 @@ internal sealed class DeliveryLedger
     /// <summary>Called when a cancel is acknowledged. If it is transactional, its record must wait for the outcome.</summary>
     public void OnCancelled(TextRecord cancel)
     {
-        if (HighestMs < GetEarliestDueMs(cancel))
+        if (GetRemainingMs(cancel) > 0)
         {
             _timelyCancels.Add(cancel.Value!);
         }
@@ -62,8 +62,7 @@ internal sealed class DeliveryLedger
     /// <summary>Called when DeleteRecords has succeeded on the schedule topic.</summary>
     public void OnPurged(int partition, long end)
     {
-        var nowMs = HighestMs;
-        foreach (var each in GetScheduled(partition).Where(each => each.Offset < end && nowMs < GetEarliestDueMs(each.Record)))
+        foreach (var each in GetScheduled(partition).Where(each => each.Offset < end && GetRemainingMs(each.Record) > 0))
         {
             _purged[(partition, each.Offset)] = Math.Max(end, _purged.GetValueOrDefault((partition, each.Offset)));
         }
@@ -131,6 +130,10 @@ internal sealed class DeliveryLedger
     private long GetEarliestDueMs(TextRecord record) =>
         _earliestDueMs.TryGetValue(GetId(record), out var get) ? get() : _origin!.GetEarliestDueMs(record);
 
+    // A promoted cluster completes the release that its source had begun, so the source's clocks count for a mirrored record.
+    private long GetRemainingMs(TextRecord record) =>
+        GetEarliestDueMs(record) - Math.Max(HighestMs, _earliestDueMs.ContainsKey(GetId(record)) ? 0 : OriginHighestMs);
+
     private IEnumerable<LedgerRecord> GetScheduled(int partition) => _logs.Get(FeaturePlan.Schedule, partition).Records
         .Where(each => !IsFromBroker(each.Record) && each.Record[ScheduleHeaders.Action] is null);
 
@@ -142,8 +145,7 @@ internal sealed class DeliveryLedger
 
     private void OnReleased(PartitionLedger target, TextRecord release)
     {
-        // A promoted cluster completes the release that its source had begun.
-        var earlyMs = GetEarliestDueMs(release) - Math.Max(HighestMs, _earliestDueMs.ContainsKey(GetId(release)) ? 0 : OriginHighestMs);
+        var earlyMs = GetRemainingMs(release);
         Invariant.NeverEarly.Require(earlyMs <= 0, $"{target} has {release} at least {earlyMs} ms before it is due");
         target.Used |= Feature.ScheduleTarget;
     }

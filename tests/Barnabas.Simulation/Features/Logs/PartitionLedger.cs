@@ -167,7 +167,7 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
 
     private void VerifyRemoved(long offset, string source)
     {
-        if (!_hasShownBatch && offset < origin?.DeletedEnd)
+        if (!_hasShownBatch && (offset < origin?.DeletedEnd || offset < origin?.SkippedEnd))
         {
             SkippedEnd = Math.Max(SkippedEnd, offset + 1);
         }
