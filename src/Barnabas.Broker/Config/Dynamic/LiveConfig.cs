@@ -1,6 +1,7 @@
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Shares;
 using Barnabas.Log;
 
 namespace Barnabas.Broker.Config.Dynamic;
@@ -58,6 +59,9 @@ internal sealed class LiveConfig : IMetadataSubscriber
     public LogConfig GetLogConfig(MetadataImage image, string topic)
     {
         var log = Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log;
+
+        // The broker's log.retention.bytes would otherwise delete the positions of idle share groups. The coordinator trims this topic.
+        log = topic == SharePartitionKey.StateTopic ? log with { RetentionBytes = -1 } : log;
         return _overrides.Log(image.Configs.Schedules.IsTarget(topic) ? log with { IsScheduleTarget = true } : log);
     }
 }

@@ -29,6 +29,9 @@ internal sealed class SharePartition
     private bool _hasChanges, _isWriting, _isWritingDeadLetters, _mustStoreStart;
     private volatile bool _isClosed;
 
+    // Whether dead letters have kept this object loaded without a session, so that an administrator may have reset or deleted the group.
+    private bool _mayBeReset;
+
     public SharePartition(LocalShareGroup group, Replica replica)
     {
         (_group, Replica) = (group, replica);
@@ -178,13 +181,10 @@ internal sealed class SharePartition
         Advance(isTimerDue: true);
     }
 
-    /// <summary>
-    /// Called when the group has a session again. If dead letters have kept this object loaded, an administrator may have reset the state
-    /// meanwhile. Delivery then waits for a write, which the coordinator fences after a reset.
-    /// </summary>
+    /// <summary>Called when the group has a session again. If the state may have been reset, delivery waits for a write.</summary>
     public void Revalidate()
     {
-        if (_isWritingDeadLetters)
+        if (_mayBeReset)
         {
             (_hasChanges, _mustStoreStart) = (true, true);
             Advance();
@@ -227,9 +227,10 @@ internal sealed class SharePartition
         var hasChanges = false;
         foreach (var (first, last, type) in acknowledgements)
         {
+            // Records below the start offset also wait for a write. If they were just deleted, the next leader may still have them.
+            hasChanges |= type != AcknowledgeType.Renew;
             foreach (ref var range in last < records.StartOffset ? [] : records.Isolate(Math.Max(first, records.StartOffset), last))
             {
-                hasChanges |= type != AcknowledgeType.Renew;
                 Apply(ref range, type, settings);
             }
         }
@@ -307,6 +308,8 @@ internal sealed class SharePartition
             Write(_records!);
         }
 
+        _mayBeReset |= _group.Sessions.Count == 0 && _isWritingDeadLetters;
+
         // A load is completed even without a session, because it may have to store the start offset of the group's first fetch.
         if (_group.Sessions.Count == 0 && _records is not null && !_hasChanges && !_isWriting && !_isWritingDeadLetters)
         {
@@ -376,7 +379,7 @@ internal sealed class SharePartition
 
     private void Send(ShareStateRequest write)
     {
-        if (write.LeaderEpoch == LeaderEpoch)
+        if (write.LeaderEpoch == LeaderEpoch && !_mayBeReset)
         {
             Dependencies.SendState(write, result => Loop.Post(new ActionTask(() => OnWritten(result))));
             return;
@@ -385,14 +388,19 @@ internal sealed class SharePartition
         // A later load discards the state of records after the stored epoch, and only a read stores an epoch.
         Dependencies.SendState(ShareStateRequest.Read(Key, write.LeaderEpoch), result => Loop.Post(new ActionTask(() =>
         {
-            if (result.Error == ErrorCode.None)
+            if (result.Error != ErrorCode.None)
             {
-                LeaderEpoch = write.LeaderEpoch;
-                Send(write);
+                OnWritten(result);
+            }
+            else if (_mayBeReset && result.Ranges.Count == 0)
+            {
+                // The ranges of the dead letters are gone. A recreated group starts its state epochs again, so they cannot fence the write.
+                OnWritten(new ShareStateResult(ErrorCode.FencedStateEpoch));
             }
             else
             {
-                OnWritten(result);
+                (LeaderEpoch, _mayBeReset) = (write.LeaderEpoch, false);
+                Send(write);
             }
         })));
     }

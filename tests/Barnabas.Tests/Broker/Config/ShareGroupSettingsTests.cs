@@ -9,6 +9,11 @@ namespace Barnabas.Tests.Broker.Config;
 /// <summary>Tests how the broker's keys and a group's overrides become the settings that share partitions use.</summary>
 public sealed class ShareGroupSettingsTests
 {
+    [Theory]
+    [InlineData("jobs", 1000), InlineData("__share_group_state", -1)]
+    public void Retention_by_size_spares_the_state_topic(string topic, long expected) =>
+        Assert.Equal(expected, new LiveConfig(Load("log.retention.bytes=1000")).GetLogConfig(MetadataImage.Empty, topic).RetentionBytes);
+
     [Fact]
     [ConfigKey("group.share.record.lock.duration.ms"), ConfigKey("group.share.delivery.count.limit")]
     [ConfigKey("group.share.partition.max.record.locks"), ConfigKey("group.share.max.release.backoff.ms")]

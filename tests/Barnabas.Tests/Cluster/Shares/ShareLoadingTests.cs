@@ -120,6 +120,30 @@ public sealed class ShareLoadingTests
         Assert.True(share.Letters.Dequeue().Letters.IsAbandoned());
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Group_that_is_recreated_while_a_dead_letter_is_retried_gets_no_old_state(bool isLetterWritten)
+    {
+        using var share = new ShareFixture();
+        share.EnableDeadLetters();
+        share.Fetch("a");
+        share.Acknowledge("a", [new(0, 2, AcknowledgeType.Accept), new(3, 3, AcknowledgeType.Reject)]);
+        share.Disconnect("a");
+        share.Call(new ShareStateRequest(ApiKey.DeleteShareGroupState, share.Key));
+        share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 1, startOffset: 0));
+        if (isLetterWritten)
+        {
+            share.Letters.Dequeue().Done(1);
+            share.Host.Pump();
+        }
+        else
+        {
+            Assert.Equal("NotLeaderOrFollower", share.Fetch("a").Result);
+        }
+
+        Assert.Equal("0-3#1", share.Fetch("a").Result);
+    }
+
     [Fact]
     public void State_is_kept_over_an_epoch_change_of_the_same_leader_and_after_a_seek()
     {

@@ -245,6 +245,20 @@ public sealed class SharePartitionTests : IDisposable
     }
 
     [Fact]
+    public void Acknowledgement_of_deleted_records_waits_until_the_start_offset_is_stored()
+    {
+        _share.Fetch("a");
+        _share.Append(4);
+        _share.HoldsRequests = true;
+        _share.Logs.OnShard(() => _share.Topic.DeleteRecords(8));
+        _share.Fetch("b");
+        var acknowledgement = _share.Acknowledge("a", 0, 3, Accept);
+        Assert.Null(acknowledgement.Result);
+        _share.Resume();
+        Assert.Equal(("", "8: 8-8 Available#0"), (acknowledgement.Result, _share.Stored));
+    }
+
+    [Fact]
     [ConfigKey("share.partition.max.record.locks")]
     public void Exact_mode_stops_at_the_lock_limit()
     {
