@@ -19,7 +19,7 @@ internal sealed class Table(params string[] columns)
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly List<object?[]> _rows = [];
 
-    /// <summary>Adds a row of strings, numbers, sizes, Booleans, lists of numbers, or null for missing values.</summary>
+    /// <summary>Adds a row of strings, numbers, sizes, Booleans, lists of numbers or strings, or null for missing values.</summary>
     public void Add(params object?[] cells) => _rows.Add(cells);
 
     /// <summary>Prints the table.</summary>
@@ -93,6 +93,7 @@ internal sealed class Table(params string[] columns)
         string text => Terminal.Escape(Encoding.UTF8.GetBytes(text)),
         bool isTrue => isTrue ? "yes" : "no",
         IEnumerable<int> numbers => string.Join(',', numbers),
+        string[] texts => FormatCell(string.Join("; ", texts)),
         _ => Convert.ToString(cell, CultureInfo.InvariantCulture)!,
     };
 
@@ -124,6 +125,15 @@ internal sealed class Table(params string[] columns)
                     foreach (var number in numbers)
                     {
                         json.WriteNumberValue(number);
+                    }
+
+                    json.WriteEndArray();
+                    break;
+                case string[] texts:
+                    json.WriteStartArray();
+                    foreach (var text in texts)
+                    {
+                        json.WriteStringValue(text);
                     }
 
                     json.WriteEndArray();

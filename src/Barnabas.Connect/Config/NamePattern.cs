@@ -76,6 +76,16 @@ internal sealed class NamePattern
         }
     }
 
+    /// <summary>Returns true if the text of the pattern contains a name as a whole word.</summary>
+    public bool Mentions(string name)
+    {
+        var text = $" {Text} ";
+        bool IsBoundary(int index) => !char.IsLetterOrDigit(text[index]) && text[index] != '_';
+        return Enumerable.Range(1, Math.Max(Text.Length - name.Length + 1, 0)).Any(start =>
+            text.AsSpan(start).StartsWith(name, StringComparison.OrdinalIgnoreCase) && IsBoundary(start - 1)
+            && IsBoundary(start + name.Length));
+    }
+
     // Matching takes linear time. Only the backtracking engine supports lookarounds and backreferences, so it gets a time limit.
     private Regex Compile(string expression)
     {

@@ -39,6 +39,10 @@ public sealed class CaptureCommandTests
         AssertFails(capture.RunWithFile("reset", "--to", "now", "--execute"), "is running");
         AssertFails(capture.RunWithFile("delete", "--execute"), "is running");
 
+        database.Query("CREATE TABLE shop.stray (id BIGINT)");
+        capture.WaitForStatus(status => status["toleratedErrors"]!.AsArray() is [var error] && $"{error}".Contains("shop.stray"));
+        Assert.Contains("shop: tolerated error: table shop.stray has no replica identity", capture.Run("status").Succeeded().Text);
+
         standby.Stop();
         Assert.Equal(0, active.Stop());
         var position = (string)capture.WaitForStatus(status => (string)status["state"]! == "stopped")["position"]!;

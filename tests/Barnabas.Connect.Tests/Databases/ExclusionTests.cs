@@ -49,8 +49,7 @@ public sealed class ExclusionTests
         await capture.StopAsync();
 
         await capture.ResetAsync("snapshot");
-        Assert.Contains("columns.exclude matches no column", await capture.FailAsync());
-        capture.Query("CREATE TABLE users (id int PRIMARY KEY, card varchar(9))");
+        Assert.Empty(await FindEntriesAsync(capture));
         await capture.StartAsync();
         await AssertHiddenAsync(capture, "clients");
     }

@@ -123,6 +123,7 @@ public sealed class HistoryTests
         await capture.StartAsync();
         await capture.StopAsync();
         await ReplaceTopicAsync(capture, isAborted);
+        Assert.Contains(await capture.CheckAsync(), finding => !finding.IsError && finding.Problem.Contains("lacks the record"));
 
         await capture.StartAsync();
         Assert.Contains($"The capture takes a new snapshot of {capture.Schema}.t.", capture.Warnings);
@@ -144,6 +145,7 @@ public sealed class HistoryTests
         await capture.StopAsync();
 
         await capture.Rig.Admin.Topics.DeleteAsync(topics);
+        Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains("lacks the record"));
         var failure = await capture.FailAsync();
         Assert.Contains(Reset, failure);
         await capture.ResetAsync(failure.Split('\'')[^2]);
@@ -198,6 +200,7 @@ public sealed class HistoryTests
     private static async Task AssertRejectedUntilResetAsync(LiveCapture capture, string problem)
     {
         capture.Query(string.Concat(Enumerable.Range(10, 30).Select(id => $"INSERT INTO t VALUES ({id}, 'new');")));
+        Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains(problem));
         Assert.Matches($"{problem}.*{Reset}", await capture.FailAsync());
         await capture.ResetAsync("snapshot");
         await capture.StartAsync();

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Barnabas.Broker.Faults;
 using Barnabas.Connect.Capture.Pipeline;
 using Barnabas.Messages;
@@ -35,6 +36,50 @@ public sealed class InterleavingTests
 
         Assert.Matches("u (r )*u (r )*d( r)+$", await capture.ReadOperationsAsync("big"));
         await capture.AssertReplayAsync("big", "id", "v");
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.Engines), MemberType = typeof(LiveCapture))]
+    public async Task Changes_of_a_table_without_a_key_do_not_wait_for_its_snapshot(Engine engine)
+    {
+        await using var capture = await StartSnapshotAsync(engine, "");
+        capture.Query($"""
+            UPDATE big SET v = 1 WHERE id IN (1, {Rows}); INSERT INTO big VALUES ({Rows - 1}, 0); DELETE FROM big WHERE id = {Rows - 1};
+            UPDATE big SET v = 2 WHERE id = {Rows}
+            """);
+        await FinishAsync(capture);
+
+        Assert.Matches("^[^t]*u( r)+$", await capture.ReadOperationsAsync("big"));
+        List<string> rows = [];
+        foreach (var value in (await capture.ReadAsync("big")).Select(message => message.Value).OfType<JsonNode>())
+        {
+            Assert.True(value["before"] is not { } before || rows.Remove($"{before["id"]}|{before["v"]}"));
+            rows.AddRange(value["after"] is { } after ? [$"{after["id"]}|{after["v"]}"] : []);
+        }
+
+        Assert.Equal(capture.Query("SELECT id, v FROM big").Order(), rows.Order());
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.Engines), MemberType = typeof(LiveCapture))]
+    public async Task Snapshot_whose_rows_stop_arriving_does_not_stall_the_stream(Engine engine)
+    {
+        var rows = string.Join(',', Enumerable.Range(1, Rows).Select(id => $"({id}, '{(id == Rows ? StallingRelay.Trigger : "early")}')"));
+
+        // A start reads the last transaction of the binlog again, so that transaction must not contain the trigger.
+        await using var capture = await LiveCapture.CreateAsync(
+            engine, $"CREATE TABLE big (id int PRIMARY KEY, v text); INSERT INTO big VALUES {rows}; INSERT INTO marker VALUES (0)");
+        capture.Rig.Limits = capture.Rig.Limits with { StreamWaitMs = 20 };
+        var source = capture.Settings.Source;
+        await using var relay = new StallingRelay(source.Hosts[0].Port);
+        capture.Settings = capture.Settings with { Source = source with { Hosts = [source.Hosts[0] with { Port = relay.Port }] } };
+        await capture.Launch().Until(status => status.Snapshot.Rows == Rows - 1);
+
+        await capture.PassMarkerAsync();
+        relay.Resume();
+        await capture.Instance.UntilStreaming();
+        Assert.Equal(Rows, (await capture.ReadAsync("big")).Count);
+        await capture.StopAsync();
     }
 
     private static async Task FinishAsync(LiveCapture capture)

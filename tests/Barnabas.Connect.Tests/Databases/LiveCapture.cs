@@ -127,6 +127,18 @@ internal sealed class LiveCapture : IAsyncDisposable
 
     public Task UntilWarnedAsync(string text) => Instance.Until(_ => Warnings.Contains(text));
 
+    /// <summary>Waits until the tolerated errors of the stored status, as one text, satisfy a condition.</summary>
+    public async Task UntilToleratedAsync(Func<string, bool> condition)
+    {
+        var isMet = false;
+        await Polling.Until(() => isMet, async () =>
+        {
+            await (Instance.Running.IsFaulted ? Instance.Running : Task.Delay(10));
+            var status = (await ControlAsync(control => control.DescribeAsync(default)))!.Status;
+            isMet = condition(string.Join('\n', status.ToleratedErrors ?? []));
+        });
+    }
+
     public async Task StopAsync()
     {
         await Instance.StopAsync();
@@ -159,8 +171,7 @@ internal sealed class LiveCapture : IAsyncDisposable
     public async Task<List<Finding>> CheckAsync()
     {
         var check = new CaptureCheck(Settings);
-        await check.CheckDatabaseAsync(default);
-        await check.CheckTopicsAsync(default);
+        await check.RunAsync(readsKafka: true, default);
         return check.Findings;
     }
 

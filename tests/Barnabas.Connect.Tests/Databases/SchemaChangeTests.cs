@@ -76,6 +76,45 @@ public sealed class SchemaChangeTests
             messages.Select(message => $"{message.Value!["type"]}").Where(type => type is not ("INSERT" or "TRUNCATE")));
     }
 
+    [Theory]
+    [MemberData(nameof(LiveCapture.Engines), MemberType = typeof(LiveCapture))]
+    public async Task Snapshot_once_reads_a_table_that_is_swapped_in(Engine engine)
+    {
+        await using var capture = await LiveCapture.CreateAsync(
+            engine, Orders + "CREATE TABLE orders_new (id int PRIMARY KEY); INSERT INTO orders_new VALUES (7)");
+        capture.Settings = capture.Settings with { Snapshot = SnapshotMode.Once };
+        await capture.StartAsync();
+        await capture.SyncAsync("ALTER TABLE orders RENAME TO orders_old; ALTER TABLE orders_new RENAME TO orders");
+
+        await capture.UntilAsync(
+            messages => messages.Exists(item => item.Topic == capture.GetTopic("orders") && item.Key == """{"id":7}"""));
+        await capture.AssertReplayAsync("orders", "id");
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.BinlogEngines), MemberType = typeof(LiveCapture))]
+    public async Task Consumers_of_the_Canal_format_receive_the_DDL_of_a_working_table_and_then_the_rows_of_the_new_table(Engine engine)
+    {
+        await using var capture = await LiveCapture.CreateAsync(
+            engine, "CREATE TABLE users (id int PRIMARY KEY, card int); INSERT INTO users VALUES (1, 4111)");
+        UseCanal(capture, new CanalRouting { Topic = "rows" });
+        capture.Settings = capture.Settings with { Snapshot = SnapshotMode.Never };
+        capture.Select(excludedColumns: "@.users.card");
+        await capture.StartAsync();
+        await capture.SyncAsync("""
+            CREATE TABLE _users_gho LIKE users; ALTER TABLE _users_gho CHANGE card pan int; INSERT INTO _users_gho SELECT * FROM users;
+            RENAME TABLE users TO _users_del, _users_gho TO users; DROP TABLE _users_del
+            """);
+
+        var messages = (await capture.ReadAsync()).ConvertAll(message => message.Value!);
+        var texts = messages.ConvertAll(value => $"{value["type"]} {value["table"]}{value["data"]?.ToJsonString()}");
+        Assert.Single(texts, "ERASE _users_del");
+        Assert.Equal(
+            ["CREATE _users_gho", "ALTER _users_gho", "RENAME _users_del", "TRUNCATE users", """INSERT users[{"id":"1"}]"""],
+            texts.Where(text => !text.Contains("marker") && !text.StartsWith("ERASE")));
+        Assert.Equal(2, capture.Instance.Status.Snapshot.TablesDone);
+    }
+
     [Fact]
     public async Task Existing_table_is_read_although_the_stream_shows_a_conditional_creation()
     {
@@ -154,10 +193,15 @@ public sealed class SchemaChangeTests
         await using var capture = await LiveCapture.CreateAsync(engine, Orders);
         await capture.StartAsync();
         await capture.SyncAsync(sql);
+        await capture.UntilToleratedAsync(errors => errors.Contains(problem));
         await capture.StopAsync();
         await capture.StartAsync();
         Assert.Contains(problem, capture.Warnings);
+        await capture.UntilToleratedAsync(errors => errors.Contains(problem));
+        capture.Query("DROP TABLE stray");
+        await capture.UntilToleratedAsync(errors => errors == "");
         await capture.StopAsync();
+        capture.Query(sql);
 
         await capture.ControlAsync(control => control.DeleteAsync(capture.Source, execute: true, default));
         Assert.Contains(problem, await capture.FailAsync());

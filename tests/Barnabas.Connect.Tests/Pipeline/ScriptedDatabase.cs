@@ -88,6 +88,11 @@ internal sealed class ScriptedDatabase : ISource
         return new Contents(contents.Log.Add(steps), tables);
     });
 
+    public ISource WithState(IReadOnlyDictionary<string, byte[]> state) => this;
+
+    public Task VerifyAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        ConnectFailure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
+
     public Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<Finding>>(Findings);
 
@@ -165,6 +170,15 @@ internal sealed class ScriptedDatabase : ISource
     private sealed class Session(ScriptedDatabase database, int next) : ISourceSession
     {
         public string Server => "memory:0";
+
+        public IReadOnlyList<Finding> Errors => [];
+
+        public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
+            database.ListObjectsAsync(cancellationToken);
+
+        public Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(
+            IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
+            Task.FromResult<IReadOnlyDictionary<TableName, Finding>>(ImmutableDictionary<TableName, Finding>.Empty);
 
         public async Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken)
         {
@@ -261,6 +275,8 @@ internal sealed class ScriptedDatabase : ISource
             Current.After = CreateRow(rows.Current.Key, rows.Current.Value);
             return true;
         }
+
+        public bool TryPrefetch() => database.BeforeRow is null;
 
         public string GetKey() => $"{rows.Current.Key}";
 

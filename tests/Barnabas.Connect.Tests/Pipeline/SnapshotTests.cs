@@ -147,7 +147,7 @@ public sealed class SnapshotTests
         var capture = await rig.RunCaughtUp(_database);
         await rig.Control.RequestSnapshotAsync(["db.a"], default);
         await capture.Until(status => status is { Sequence: >= 3, Snapshot.TablesPending: 0 });
-        _database.Commit(new Step(ChangeKind.Ddl, "", Call: sink => sink.RequestSnapshot(new TableName("db", "a"))));
+        _database.Commit(new Step(ChangeKind.Ddl, "", Call: sink => sink.RequestSnapshot(new("db", "a"), SnapshotCause.RowsChanged)));
         await capture.UntilCaughtUp(_database);
         await capture.StopAsync();
 
@@ -176,16 +176,16 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task Delete_from_a_table_without_a_key_waits_for_its_snapshot_and_the_lag_shows_it()
+    public async Task Delete_waits_for_the_snapshot_of_its_table_and_the_lag_shows_it()
     {
         await using var rig = await PipelineRig.StartAsync();
-        rig.Limits = rig.Limits with { SplitAfterBytes = 1, StreamWaitMs = 1 };
-        _database.Load("log", 2);
+        rig.Limits = rig.Limits with { SplitAfterBytes = 1 };
+        _database.Load("a", 2);
         var resume = new TaskCompletionSource();
         _database.BeforeRow = (id, cancellationToken) => id == 2 ? resume.Task.WaitAsync(cancellationToken) : Task.CompletedTask;
         var capture = rig.Run(_database);
         await capture.Until(status => status.Snapshot.Rows == 1);
-        _database.Commit(new Step(ChangeKind.Delete, "log", 2));
+        _database.Commit(new Step(ChangeKind.Delete, "a", 2));
         await capture.Until(status => status.LagMs > 100);
         resume.SetResult();
         await capture.UntilCaughtUp(_database);
@@ -193,10 +193,9 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task View_that_the_stream_overtakes_while_it_opens_is_not_read()
+    public async Task Stream_does_not_wait_for_a_view_to_open_and_the_overtaken_view_is_not_read()
     {
         await using var rig = await PipelineRig.StartAsync();
-        rig.Limits = rig.Limits with { StreamWaitMs = 1 };
         _database.Load("a", 1);
         var opened = new TaskCompletionSource();
         _database.AfterView = () => opened.Task;
@@ -207,6 +206,41 @@ public sealed class SnapshotTests
         opened.SetResult();
         await capture.UntilCaughtUp(_database);
         await rig.AssertReplayEquals(_database, "a");
+    }
+
+    [Fact]
+    public async Task Snapshot_without_a_key_that_lacks_the_old_row_of_a_change_starts_again()
+    {
+        await using var rig = await PipelineRig.StartAsync();
+        _database.Load("log", 2);
+        var resume = new TaskCompletionSource();
+        _database.BeforeRow = (id, cancellationToken) => id == 2 ? resume.Task.WaitAsync(cancellationToken) : Task.CompletedTask;
+        var capture = rig.Run(_database);
+        await capture.Until(status => status.Snapshot.Rows == 1);
+
+        // The scripted old row has another value than the table's row.
+        _database.Commit(new Step(ChangeKind.Delete, "log", 2));
+        await capture.Until(status => status.Position == "1");
+        resume.SetResult();
+        await capture.UntilCaughtUp(_database);
+        Assert.EndsWith("r2 t r1", await rig.ReadTextAsync());
+        Assert.Contains(capture.Warnings, warning => warning.Contains("contradicts"));
+    }
+
+    [Fact]
+    public void Counts_of_hashes_are_exact_beyond_the_memory_limit()
+    {
+        using var counts = new Capture.Pipeline.HashCounts(runLength: 7);
+        var expected = new long[50];
+        var random = new Random(1);
+        for (var i = 0; i < 500; i++)
+        {
+            var (hash, count) = (random.Next(40), random.Next(-1, 3));
+            counts.Add((ulong)hash << 58, count);
+            expected[hash] += count;
+        }
+
+        Assert.Equal(expected, Enumerable.Range(0, 50).Select(hash => counts.Get((ulong)hash << 58)));
     }
 
     private void FailOnceBefore(int row) => _database.BeforeRow = (id, _) =>

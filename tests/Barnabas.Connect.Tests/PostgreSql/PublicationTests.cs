@@ -149,7 +149,8 @@ public sealed class PublicationTests
         Assert.Equal(rows.Select(row => $"Read {row}"), await stream.SnapshotAsync("t"));
         await stream.DisposeAsync();
         Assert.Equal(
-            [$"replication slot {database.Slot}"], await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, null, default)));
+            [$"replication slot {database.Slot}"],
+            await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, stream.Checkpoint.State, default)));
         Assert.Equal(["theirs|t"], database.Query("SELECT pubname, tablename FROM pg_publication_tables"));
     }
 

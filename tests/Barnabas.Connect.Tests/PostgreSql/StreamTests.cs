@@ -162,9 +162,11 @@ public sealed class StreamTests
         foreach (var publication in new[] { null, name.Name })
         {
             database.Settings = database.Settings with { Tables = new TableFilter(".*") };
-            database.ChangeSource(source => source with { Publication = publication });
             database.Query($"TRUNCATE {table}");
+
+            // Without a state, only the capture's own publication shows that the slot may be dropped.
             await TestStream.RetryAsync(() => database.Source.DeleteAsync(execute: true, null, default));
+            database.ChangeSource(source => source with { Publication = publication });
             await using var stream = await database.StartAsync();
 
             Assert.Equal([name.Name], await stream.ListAsync());

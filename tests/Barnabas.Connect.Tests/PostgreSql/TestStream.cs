@@ -151,7 +151,7 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
         }
     }
 
-    void IChangeSink.RequestSnapshot(TableName table) => _events.Enqueue($"Snapshot {table.Name}");
+    void IChangeSink.RequestSnapshot(TableName table, SnapshotCause cause) => _events.Enqueue($"Snapshot {table.Name}");
 
     ValueTask IChangeSink.CommitAsync(SourcePosition position) => Advance(position);
 

@@ -24,15 +24,20 @@ internal static class CaptureCheckCommand
         return CaptureFile.CreateCommand("check", Description, [format], async (settings, parsed, cancellationToken) =>
         {
             var check = new CaptureCheck(settings);
-            await check.CheckDatabaseAsync(cancellationToken).ConfigureAwait(false);
+            Finding? kafkaError = null;
             try
             {
                 await CaptureFile.CheckBrokersAsync(settings, cancellationToken).ConfigureAwait(false);
-                await check.CheckTopicsAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (IOException unreachable)
             {
-                check.Findings.Add(new Finding(IsError: true, unreachable.Message));
+                kafkaError = new Finding(IsError: true, unreachable.Message);
+            }
+
+            await check.RunAsync(readsKafka: kafkaError is null, cancellationToken).ConfigureAwait(false);
+            if (kafkaError is not null)
+            {
+                check.Findings.Add(kafkaError);
             }
 
             if (parsed.GetValue(format) is { } json)

@@ -4,6 +4,7 @@ using Barnabas.App.Output;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Operations;
 using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.Connect.Capture.PostgreSql;
 
 namespace Barnabas.App.Commands.Capture;
 
@@ -80,7 +81,8 @@ internal static class CaptureStateCommands
 
             // The plan comes first, so that nothing is deleted if it cannot be printed.
             AdminCommand.Print(plan, null);
-            if (settings.Source.Slot is { } slot && !objects.Contains($"replication slot {slot}"))
+            if (settings.Source.Kind == SourceKind.PostgreSql && new ObjectNames(settings).Slot is var slot
+                && !objects.Contains($"replication slot {slot}"))
             {
                 Console.Error.WriteLine(Terminal.Escape(
                     $"The capture drops only a slot that it created. If the slot {slot} exists and has no other reader, it retains WAL "

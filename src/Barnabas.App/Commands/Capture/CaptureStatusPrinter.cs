@@ -75,6 +75,11 @@ internal static class CaptureStatusPrinter
             yield return $"the instance {status.Instance} has not stored its status since {FormatTime(status.UpdatedMs)}; check its log";
         }
 
+        foreach (var tolerated in status.ToleratedErrors ?? [])
+        {
+            yield return $"tolerated error: {tolerated}";
+        }
+
         if (status.LastError is { } error)
         {
             yield return $"last error at {FormatTime(status.LastErrorMs)}: {error}";
@@ -86,7 +91,8 @@ internal static class CaptureStatusPrinter
     {
         var table = new Table(
             "name", "state", "position", "lag ms", "standbys", "instance", "server", "sequence", "tables", "snapshot tables pending",
-            "snapshot table", "snapshot rows", "snapshot estimated rows", "retained wal bytes", "last error", "last error time", "updated");
+            "snapshot table", "snapshot rows", "snapshot estimated rows", "retained wal bytes", "last error", "last error time", "updated",
+            "tolerated errors");
         foreach (var (name, report) in captures)
         {
             var (status, snapshot) = (report.Status, report.Status.Snapshot);
@@ -94,7 +100,8 @@ internal static class CaptureStatusPrinter
                 name, GetState(report), status.Position, GetLagMs(report), CountStandbys(report),
                 status.Instance.Length > 0 ? status.Instance : null, status.Server, status.Sequence, report.Tables.Count,
                 snapshot.TablesPending, snapshot.Table, snapshot.Table is null ? null : snapshot.Rows, snapshot.EstimatedRows,
-                status.RetainedBytes, status.LastError, FormatTime(status.LastErrorMs), FormatTime(status.UpdatedMs));
+                status.RetainedBytes, status.LastError, FormatTime(status.LastErrorMs), FormatTime(status.UpdatedMs),
+                status.ToleratedErrors ?? []);
         }
 
         return table;

@@ -33,16 +33,6 @@ internal sealed class FilterCheck(CaptureSettings settings, IReadOnlyList<Catalo
         var names => string.Join(", ", names),
     };
 
-    /// <summary>Returns true if a pattern contains a name as a whole word.</summary>
-    private static bool Mentions(NamePattern pattern, string name)
-    {
-        var text = $" {pattern.Text} ";
-        bool IsBoundary(int index) => !char.IsLetterOrDigit(text[index]) && text[index] != '_';
-        return Enumerable.Range(1, Math.Max(pattern.Text.Length - name.Length + 1, 0)).Any(start =>
-            text.AsSpan(start).StartsWith(name, StringComparison.OrdinalIgnoreCase) && IsBoundary(start - 1)
-            && IsBoundary(start + name.Length));
-    }
-
     private static string Advise(NamePattern pattern, string? nearest, string form)
     {
         if (pattern.Text.AsSpan().ContainsAny("\"'`#"))
@@ -100,17 +90,18 @@ internal sealed class FilterCheck(CaptureSettings settings, IReadOnlyList<Catalo
 
     private Finding? CheckExcludedColumn(NamePattern pattern)
     {
-        var columns = _selected.SelectMany(table => table.Columns.Select(column => (Table: table.Name, Column: column))).ToList();
-        if (columns.Exists(item => pattern.IsMatch($"{item.Table}.{item.Column}")))
+        if (_selected.Exists(table => table.Columns.SelectMany(table.GetNames).Any(pattern.IsMatch)))
         {
             return null;
         }
 
+        var columns = _selected.SelectMany(table => table.Columns.Select(column => (Table: table.Name, Column: column))).ToList();
+
         // An entry for a table that exists and is not captured exposes nothing.
         var isHarmless = objects.Any(item => item.Kind == ObjectKind.Table && !_filter.Includes(item.Name)
             && pattern.Text.StartsWith($"{item.Name}.", StringComparison.OrdinalIgnoreCase));
-        var tables = _selected.Select(table => table.Name).Where(table => Mentions(pattern, table.Name)).ToHashSet();
-        var named = columns.FindAll(item => Mentions(pattern, item.Column) && !_filter.ExcludesColumn(item.Table, item.Column));
+        var tables = _selected.Select(table => table.Name).Where(table => pattern.Mentions(table.Name)).ToHashSet();
+        var named = columns.FindAll(item => pattern.Mentions(item.Column) && !_filter.ExcludesColumn(item.Table, item.Column));
         var nearest = NearestName.Find(pattern.Text, columns.Select(item => $"{item.Table}.{item.Column}"))
             ?? named.Where(item => tables.Contains(item.Table)).Select(item => $"{item.Table}.{item.Column}").FirstOrDefault();
         var form = $@"{TableForm}.COLUMN, or .*\\.COLUMN for a column that does not exist yet";
@@ -131,8 +122,7 @@ internal sealed class FilterCheck(CaptureSettings settings, IReadOnlyList<Catalo
 
     private Finding? CheckWorkingTables()
     {
-        var omitted = objects.Where(item => item.Kind == ObjectKind.Table && !_filter.Includes(item.Name)
-            && !_filter.ExcludesTable(item.Name) && _filter.Included.Any(pattern => pattern.IsMatch($"{item.Name}"))).ToList();
+        var omitted = objects.Where(item => item.Kind == ObjectKind.Table && _filter.OmitsWorkingTable(item.Name)).ToList();
         return omitted.Count == 0 ? null : new Finding(
             false, $"the capture omits the working tables of schema change tools: {Join(omitted)}; to capture such a table, add its "
             + "literal name to tables");
@@ -142,7 +132,7 @@ internal sealed class FilterCheck(CaptureSettings settings, IReadOnlyList<Catalo
     private IEnumerable<Finding> CheckCopies()
     {
         var columns = _selected.SelectMany(table => table.Columns.Select(column => (Table: table, Name: column)))
-            .ToLookup(column => _filter.ExcludesColumn(column.Table.Name, column.Name));
+            .ToLookup(column => column.Table.GetNames(column.Name).Any(name => _filter.ExcludedColumns.Any(entry => entry.IsMatch(name))));
         var published = columns[false].ToLookup(column => column.Name, column => column.Table);
         return
             from excluded in columns[true]
@@ -162,6 +152,6 @@ internal sealed class FilterCheck(CaptureSettings settings, IReadOnlyList<Catalo
     {
         List<TableName> names = [.. tables.Select(table => table.Name)];
         return NearestName.Find(pattern.Text, names.Select(name => $"{name}"))
-            ?? names.Where(name => Mentions(pattern, name.Name)).Select(name => $"{name}").FirstOrDefault();
+            ?? names.Where(name => pattern.Mentions(name.Name)).Select(name => $"{name}").FirstOrDefault();
     }
 }

@@ -37,10 +37,19 @@ internal sealed class TableFilter(string tables, string? excludedTables = null, 
             && !ExcludesTable(table);
     }
 
+    /// <summary>Returns true if the patterns match a table whose rows are omitted only because it is a working table.</summary>
+    public bool OmitsWorkingTable(TableName table) => !Includes(table) && Matches(Included, table.ToString()) && !ExcludesTable(table);
+
     public bool ExcludesTable(TableName table) => Matches(ExcludedTables, table.ToString());
 
     public bool ExcludesColumn(TableName table, string column) => Matches(ExcludedColumns, $"{table}.{column}")
         || _formerNames?.Excludes(table, column, name => Matches(ExcludedColumns, name)) == true;
+
+    /// <summary>Returns the entry that excludes a column by its current or a former name, or null.</summary>
+    public NamePattern? FindEntry(TableName table, string column) => ExcludedColumns.FirstOrDefault(
+        pattern => pattern.IsMatch($"{table}.{column}") || GetFormerNames(table, column).Any(pattern.IsMatch));
+
+    public IEnumerable<string> GetFormerNames(TableName table, string column) => _formerNames?.GetNames(table, column) ?? [];
 
     private static bool Matches(IReadOnlyList<NamePattern> patterns, string name) => patterns.Any(pattern => pattern.IsMatch(name));
 

@@ -28,6 +28,15 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
     // GTIDs identify the history itself, so the identity only has to exclude another kind of database.
     private string Identity => _isMariaDb ? "MariaDB" : "MySQL";
 
+    public ISource WithState(IReadOnlyDictionary<string, byte[]> state) =>
+        new MySqlSource(settings with { Tables = settings.Tables.Following(new FormerNames(state, new WarningLog())) })
+        {
+            HeartbeatInterval = HeartbeatInterval,
+        };
+
+    public async Task VerifyAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        await (await ConnectAsync(checkpoint, replicaId: 0, cancellationToken)).DisposeAsync();
+
     public async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken)
     {
         var (findings, failures) = (new List<Finding>(), new List<Exception>());
@@ -91,7 +100,11 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
                 entries[BinlogFiles.StateKey] = new BinlogFiles(session).EncodeLast();
             }
 
-            foreach (var (key, value) in state?.Where(entry => entry.Key.StartsWith(FormerNames.KeyPrefix, StringComparison.Ordinal)) ?? [])
+            var previous = state ?? new Dictionary<string, byte[]>();
+            var columns = new KnownColumns(settings.Tables, previous, new WarningLog())
+                .Reset(Catalog.ListObjectsWithColumns(session, settings.Tables), StoredDetails.ReadAll(previous));
+            var names = previous.Where(entry => entry.Key.StartsWith(FormerNames.KeyPrefix, StringComparison.Ordinal));
+            foreach (var (key, value) in names.Concat(columns))
             {
                 entries[key] = value;
             }
@@ -100,7 +113,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
             if (position is not null)
             {
                 // Only a request for the binlog shows whether MariaDB still has the position.
-                Connect(connector, checkpoint, cancellationToken).Dispose();
+                Connect(connector, checkpoint, ReplicaId, cancellationToken).Dispose();
             }
 
             return checkpoint;
@@ -108,9 +121,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         cancellationToken));
 
     public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
-        checkpoint.Identity == Identity
-        ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, cancellationToken))
-        : throw new ConnectException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
+        ConnectAsync(checkpoint, ReplicaId, cancellationToken);
 
     public Task<IReadOnlyList<string>> DeleteAsync(
         bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) =>
@@ -131,8 +142,14 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
             : new ConnectException(message, failures[0]);
     }
 
-    private MySqlSourceSession Connect(ServerConnector connector, SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
-        new(connector, settings, checkpoint, ReplicaId, HeartbeatInterval, cancellationToken);
+    private Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, uint replicaId, CancellationToken cancellationToken) =>
+        checkpoint.Identity == Identity
+        ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, replicaId, cancellationToken))
+        : throw new ConnectException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
+
+    private MySqlSourceSession Connect(
+        ServerConnector connector, SourceCheckpoint checkpoint, uint replicaId, CancellationToken cancellationToken) =>
+        new(connector, settings, checkpoint, replicaId, HeartbeatInterval, cancellationToken);
 
     private List<Finding> Check(MySqlSession session)
     {

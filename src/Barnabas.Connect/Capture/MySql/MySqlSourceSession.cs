@@ -26,7 +26,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     private readonly ChangedTables _changed;
     private volatile TransactionReader? _reader;
 
-    /// <summary>Connects, and requests the binlog after the checkpoint. Blocks.</summary>
+    /// <summary>Connects, and requests the binlog after the checkpoint. Blocks. The replica ID 0 only verifies the checkpoint.</summary>
     public MySqlSourceSession(
         ServerConnector connector, CaptureSettings settings, SourceCheckpoint checkpoint, uint replicaId, TimeSpan heartbeatInterval,
         CancellationToken cancellationToken)
@@ -39,13 +39,20 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
             ServerHistory.Validate(_control, connector.Host, Position.ToSet(), checkpoint.SplitTransactions);
             var probe = new HistoryProbe(connector, _control, _closing.Token);
             _checkpoint = checkpoint with { Position = probe.Verify(Position) };
-            _changed = new ChangedTables(settings, _warnings);
-            var names = new FormerNames(checkpoint.State, _warnings);
-            _context = new StreamContext(connector, _control, settings.Tables.Following(names), _closing.Token)
+            var columns = new KnownColumns(settings.Tables, checkpoint.State, _warnings);
+            if (settings.Tables.ExcludedColumns.Count > 0)
             {
-                ServerId = probe.ServerId, FormerNames = names, ChangedTables = _changed,
+                columns.Start(Catalog.ListObjectsWithColumns(_control, settings.Tables));
+            }
+
+            _changed = new ChangedTables(settings with { Tables = columns.Filter }, _warnings);
+            _context = new StreamContext(connector, _control, columns.Filter, _closing.Token)
+            {
+                ServerId = probe.ServerId, Columns = columns, ChangedTables = _changed,
             };
-            _stream = BinlogStream.Start(connector.Open(_closing.Token), Position.ToSet(), replicaId, heartbeatInterval);
+            _stream = replicaId == 0
+                ? BinlogStream.StartFinite(connector.Open(_closing.Token), Position.ToSet())
+                : BinlogStream.Start(connector.Open(_closing.Token), Position.ToSet(), replicaId, heartbeatInterval);
 
             // The first event only names the file. A server that cannot continue sends an error in its place.
             ReadEvent();
@@ -63,6 +70,8 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     }
 
     public string Server => _connector.Host.ToString();
+
+    public IReadOnlyList<Finding> Errors => _changed.Errors;
 
     private GtidPosition Position => _reader?.Position ?? (GtidPosition)_checkpoint.Position;
 
@@ -87,6 +96,13 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         },
         cancellationToken);
 
+    public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
+        RunAsync<IReadOnlyList<CatalogObject>>(() => Catalog.ListObjectsWithColumns(_control, _context.Filter), cancellationToken);
+
+    public Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(
+        IReadOnlyList<TableName> tables, CancellationToken cancellationToken) => RunAsync<IReadOnlyDictionary<TableName, Finding>>(
+        () => SnapshotChecks.FindUnreadable(_control, _context.Filter, tables), cancellationToken);
+
     public Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
         RunAsync<IReadOnlyList<Table>>(
         () => [.. tables.Select(table => Catalog.Describe(_control, table)?.ToTable(_context.Filter)).OfType<Table>()], cancellationToken);
@@ -96,7 +112,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         () => ServerHistory.HasPurged(_control, Position.ToSet())
             // The view would contain transactions that the stream never delivers. The next session reports the gap.
             ? throw new IOException($"{Server} has purged transactions after position '{Position}'")
-            : SnapshotView.TryOpen(_connector, _context.Filter, tables, _closing.Token),
+            : SnapshotView.TryOpen(_connector, _context.Columns, tables, _closing.Token),
         cancellationToken);
 
     public void Dispose()
@@ -124,6 +140,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         try
         {
             _warnings.Attach(sink);
+            _context.Columns.Store(sink.SetState);
             sink.HeartbeatAsync(reader.Position).Wait();
             for (var file = ""; ;)
             {

@@ -1,6 +1,8 @@
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Formats;
 using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Sources;
 
@@ -19,50 +21,104 @@ internal sealed class CaptureCheck(CaptureSettings settings)
     /// <summary>The topics of the routes that have been looked up. The value is null if the topic does not exist yet.</summary>
     public Dictionary<string, TopicLayout?> Topics { get; } = [];
 
-    /// <summary>Validates the server's settings, the grants, the tables and their routes.</summary>
-    public async Task CheckDatabaseAsync(CancellationToken cancellationToken)
+    /// <summary>Validates the database, the stored state and the topics.</summary>
+    /// <param name="readsKafka">False to validate only the database, because Kafka is known to be unreachable.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task RunAsync(bool readsKafka, CancellationToken cancellationToken)
     {
+        var isDatabaseChecked = false;
         try
         {
-            var source = SourceFactory.Create(settings);
-            Findings.AddRange(await source.CheckAsync(cancellationToken));
-            Findings.AddRange(new FilterCheck(settings, await source.ListObjectsAsync(cancellationToken), _ => false).Run());
-            var (routes, findings) = RouteCheck.Run(settings, await source.DescribeTablesAsync(cancellationToken));
-            Routes.AddRange(routes.OrderBy(route => route.Table.ToString(), StringComparer.Ordinal));
-            Findings.AddRange(findings);
-        }
-        catch (Exception failure) when (failure is ConnectException or SourceUnavailableException)
-        {
-            AddError(failure.Message);
-        }
-    }
-
-    /// <summary>Validates the access to Kafka and the existing topics of <see cref="Routes"/>.</summary>
-    public async Task CheckTopicsAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            await using var control = new CaptureControl(settings);
-            if (await control.DescribeAsync(cancellationToken) is { Status: { Phase: CapturePhase.Failed, LastError: { } error } })
+            if (readsKafka)
             {
-                Findings.Add(new Finding(IsError: false, $"the last run failed: {error.TrimEnd('.')}"));
-            }
-
-            Findings.AddRange(await control.CheckFormatAsync(settings, cancellationToken));
-            foreach (var (name, needed) in Routes.Select(route => route.Topic).DistinctBy(topic => topic.Name))
-            {
-                if ((Topics[name] = await control.FindTopicAsync(name, cancellationToken)) is { } topic && topic.Partitions < needed)
+                await using var control = new CaptureControl(settings);
+                var state = await control.ReadStateAsync(cancellationToken);
+                isDatabaseChecked = true;
+                if (await CheckDatabaseAsync(state, cancellationToken))
                 {
-                    Findings.Add(new Finding(
-                        IsError: true,
-                        $"the routing needs {needed} partitions, but the topic {name} has {topic.Partitions}; add partitions to the topic, "
-                        + "or lower the count in the canal.mq.* settings"));
+                    await CheckPositionAsync(control, state, cancellationToken);
                 }
+
+                await CheckTopicsAsync(control, state, cancellationToken);
             }
         }
         catch (Exception failure) when (failure is BarnabasException or ConnectException)
         {
             AddError($"cannot read from Kafka: {failure.Message}");
+        }
+
+        if (!isDatabaseChecked)
+        {
+            await CheckDatabaseAsync(StoredState.Empty, cancellationToken);
+        }
+    }
+
+    /// <summary>Validates the server's settings, the grants, the tables and their routes. Returns false if that was interrupted.</summary>
+    private async Task<bool> CheckDatabaseAsync(StoredState state, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var source = SourceFactory.Create(settings);
+            source = state.HasCheckpoint ? source.WithState(state.ReadSourceState()) : source;
+            Findings.AddRange(await source.CheckAsync(cancellationToken));
+            Findings.AddRange(new FilterCheck(settings, await source.ListObjectsAsync(cancellationToken), _ => false).Run());
+            var (routes, findings) = RouteCheck.Run(settings, await source.DescribeTablesAsync(cancellationToken));
+            Routes.AddRange(routes.OrderBy(route => route.Table.ToString(), StringComparer.Ordinal));
+            Findings.AddRange(findings);
+            return true;
+        }
+        catch (Exception failure) when (failure is ConnectException or SourceUnavailableException)
+        {
+            AddError(failure.Message);
+            return false;
+        }
+    }
+
+    /// <summary>Verifies that the server continues the history of the stored position.</summary>
+    private async Task CheckPositionAsync(CaptureControl control, StoredState state, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var source = SourceFactory.Create(settings);
+            await (state.ReadSourceCheckpoint(source) is { } stored ? source.VerifyAsync(stored, cancellationToken) : Task.CompletedTask);
+        }
+        catch (Exception failure) when (failure is ConnectException or SourceUnavailableException)
+        {
+            // A capture that has advanced meanwhile has verified the position, and may have moved its slot past it.
+            if ((await control.ReadStateAsync(cancellationToken)).ReadCheckpoint()?.Position == state.ReadCheckpoint()?.Position)
+            {
+                AddError(failure.Message);
+            }
+        }
+    }
+
+    /// <summary>Validates the existing topics of <see cref="Routes"/>, and the last records that the capture wrote.</summary>
+    private async Task CheckTopicsAsync(CaptureControl control, StoredState state, CancellationToken cancellationToken)
+    {
+        if (await control.DescribeAsync(cancellationToken) is { Status: { Phase: CapturePhase.Failed, LastError: { } error } })
+        {
+            Findings.Add(new Finding(IsError: false, $"the last run failed: {error.TrimEnd('.')}"));
+        }
+
+        Findings.AddRange(new SettingsCheck(settings, state).CheckFormat());
+        foreach (var (name, needed) in Routes.Select(route => route.Topic).DistinctBy(topic => topic.Name))
+        {
+            if ((Topics[name] = await control.FindTopicAsync(name, cancellationToken)) is { } topic && topic.Partitions < needed)
+            {
+                Findings.Add(new Finding(
+                    IsError: true,
+                    $"the routing needs {needed} partitions, but the topic {name} has {topic.Partitions}; add partitions to the topic, "
+                    + "or lower the count in the canal.mq.* settings"));
+            }
+        }
+
+        try
+        {
+            Findings.AddRange(await control.CheckTailsAsync(state, settings, new ChangeEncoder(settings), cancellationToken));
+        }
+        catch (ConnectException invalidRouting)
+        {
+            AddError(invalidRouting.Message);
         }
     }
 

@@ -68,9 +68,13 @@ internal sealed class Activation
         $"{cause}, and snapshot is {Settings.Snapshot.ToString().ToLowerInvariant()}. To read the table, run: "
         + $"barnabas capture snapshot {Settings.Name} {table}");
 
-    /// <summary>Logs the problems of the filter that are new, after tables have appeared or disappeared.</summary>
-    public async Task RepeatFilterCheckAsync(CancellationToken cancellationToken) =>
-        LogNew(new FilterCheck(Settings, await Source.ListObjectsAsync(cancellationToken), _ => true).Run());
+    /// <summary>Logs the problems of the filter that are new, after tables have changed, and returns all of its errors.</summary>
+    public List<Finding> RepeatFilterCheck(IReadOnlyList<CatalogObject> objects)
+    {
+        List<Finding> findings = [.. new FilterCheck(Settings, objects, _ => true).Run()];
+        LogNew(findings);
+        return findings.FindAll(finding => finding.IsError);
+    }
 
     /// <summary>Returns only if the session must be repeated, with a repaired state or to commit the work before a failure.</summary>
     private async Task RunSessionAsync(CancellationToken cancellationToken)
@@ -104,11 +108,7 @@ internal sealed class Activation
         }
         else
         {
-            var position = Source.ParsePosition(stored.Position, stored.Fingerprint);
-            checkpoint = new SourceCheckpoint(stored.Identity, position, state.ReadSourceState())
-            {
-                SplitTransactions = [.. stored.Split?.Keys.AsEnumerable() ?? []],
-            };
+            checkpoint = state.ReadSourceCheckpoint(Source)!;
         }
 
         await using var source = await Source.ConnectAsync(checkpoint, cancellationToken);
@@ -144,9 +144,10 @@ internal sealed class Activation
     private async Task CheckSettingsAsync(StoredState state, CancellationToken cancellationToken)
     {
         var check = new SettingsCheck(Settings, state);
+        var source = state.HasCheckpoint ? Source.WithState(state.ReadSourceState()) : Source;
         List<Finding> findings =
         [
-            .. await Source.CheckAsync(cancellationToken), .. check.CheckFilter(await Source.ListObjectsAsync(cancellationToken)),
+            .. await source.CheckAsync(cancellationToken), .. check.CheckFilter(await source.ListObjectsAsync(cancellationToken)),
             .. check.CheckFormat(),
         ];
 

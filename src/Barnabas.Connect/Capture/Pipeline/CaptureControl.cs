@@ -53,9 +53,19 @@ internal sealed class CaptureControl : IAsyncDisposable
             [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)])
         : null;
 
-    /// <summary>Returns the problems of the settings that depend on the capture's state.</summary>
-    public async Task<IEnumerable<Finding>> CheckFormatAsync(CaptureSettings settings, CancellationToken cancellationToken) =>
-        new SettingsCheck(settings, await ReadStableAsync(cancellationToken) ?? StoredState.Empty).CheckFormat();
+    /// <summary>Returns the committed state, which is empty if the capture does not exist.</summary>
+    public async Task<StoredState> ReadStateAsync(CancellationToken cancellationToken) =>
+        await ReadStableAsync(cancellationToken) ?? StoredState.Empty;
+
+    /// <summary>Returns the data topics that have lost records, as the next start would report them.</summary>
+    public async Task<List<Finding>> CheckTailsAsync(
+        StoredState state, CaptureSettings settings, IChangeEncoder encoder, CancellationToken cancellationToken)
+    {
+        List<Finding> findings = [];
+        var log = new ConnectLog(_ => { }, warning => findings.Add(new Finding(false, warning.TrimEnd('.'))));
+        var losses = await new TailCheck(_admin, _clients, log).FindLossesAsync(state, encoder, cancellationToken);
+        return [.. findings, .. TopicRepair.Repair(losses, new SnapshotLedger(state.ReadTables(), settings.Snapshot), state)];
+    }
 
     /// <summary>Requests new snapshots of tables named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
     public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -29,7 +30,7 @@ internal sealed class CaptureSession : IChangeSink
 
     // Only the source's calls use these two, which take effect at the end of its transaction.
     private readonly Dictionary<string, byte[]?> _stagedState = [];
-    private readonly List<TableName> _stagedSnapshots = [];
+    private readonly List<(TableName Table, SnapshotCause Cause)> _stagedSnapshots = [];
 
     /// <summary>Prepares a session. It cancels <paramref name="ending"/> when it fails, and ends when that is cancelled.</summary>
     public CaptureSession(
@@ -82,6 +83,7 @@ internal sealed class CaptureSession : IChangeSink
         await Task.WhenAll(
             RunPartAsync(() => _source.StreamAsync(this, cancellationToken)), RunPartAsync(() => _discovery.RunAsync(cancellationToken)),
             RunPartAsync(() => TendAsync(cancellationToken)), RunPartAsync(() => _snapshots.RunAsync(cancellationToken)));
+        _snapshots.Dispose();
         var isConsistent = !_activation.Writer.IsBroken && !_committer.HasUnfinishedChanges && !_snapshots.IsReading;
         if (isConsistent && (_committer.HasWork || _committer.HasAdvanced))
         {
@@ -129,7 +131,7 @@ internal sealed class CaptureSession : IChangeSink
         _stagedState[key] = value;
     }
 
-    public void RequestSnapshot(TableName table) => _stagedSnapshots.Add(table);
+    public void RequestSnapshot(TableName table, SnapshotCause cause) => _stagedSnapshots.Add((table, cause));
 
     public ValueTask CommitAsync(SourcePosition position) => AdvanceAsync(position, endsTransaction: true);
 
@@ -146,7 +148,11 @@ internal sealed class CaptureSession : IChangeSink
 
         if (change.Kind is ChangeKind.Ddl or ChangeKind.Truncate)
         {
-            _tables.ObserveStatement(change);
+            // The DDL of a working table is published, but the table is not captured.
+            if (_activation.Settings.Tables.Includes(change.Table.Name))
+            {
+                _tables.ObserveStatement(change);
+            }
         }
         else if (_tables.ObserveRow(change.Table))
         {
@@ -227,18 +233,27 @@ internal sealed class CaptureSession : IChangeSink
             _committer.SetState(StateRecords.SourcePrefix + key, value);
         }
 
-        foreach (var table in _stagedSnapshots)
+        foreach (var (table, cause) in _stagedSnapshots)
         {
-            RepeatSnapshot(table, $"The rows of {table} changed without row events");
+            // Canal's consumers have just executed the swap with an empty copy. Only a snapshot returns the rows that the capture omitted.
+            if (cause == SnapshotCause.WorkingTableDelivered && _activation.Settings.Format == CaptureFormat.Canal)
+            {
+                _tables.Set(StoredTable.Repeat(table));
+                _snapshots.Restart(table);
+            }
+            else
+            {
+                RepeatSnapshot(table, $"The rows of {table} changed without row events", isNewTable: cause != SnapshotCause.RowsChanged);
+            }
         }
 
         _stagedState.Clear();
         _stagedSnapshots.Clear();
     }
 
-    private void RepeatSnapshot(TableName table, string cause)
+    private void RepeatSnapshot(TableName table, string cause, bool isNewTable = false)
     {
-        if (_tables.TryRepeat(table))
+        if (_tables.TryRepeat(table, isNewTable))
         {
             _snapshots.Restart(table);
         }
@@ -273,6 +288,7 @@ internal sealed class CaptureSession : IChangeSink
             _committer.SetState(key, null);
         }
 
+        _snapshots.Prune();
         _snapshots.Notify();
     }
 

@@ -75,6 +75,9 @@ internal sealed record CaptureStatus
     /// <summary>When <see cref="LastError"/> occurred, in Unix milliseconds.</summary>
     public long? LastErrorMs { get; init; }
 
+    /// <summary>The errors despite which the capture runs, such as a table that it cannot capture, or null if there are none.</summary>
+    public string[]? ToleratedErrors { get; init; }
+
     public CaptureTotals Totals { get; init; }
 
     /// <summary>The Kafka transactions that this process has committed.</summary>

@@ -14,6 +14,7 @@ internal sealed class Committer(
     private long _committedMs = long.MinValue / 2;
     private long _openedMs;
     private bool _isOpen;
+    private string[]? _storedErrors;
 
     /// <summary>The position after the last complete database transaction.</summary>
     public SourcePosition Position { get; set; } = position;
@@ -28,7 +29,8 @@ internal sealed class Committer(
     public bool HasUnfinishedChanges { get; set; }
 
     /// <summary>True if records or state wait for a commit.</summary>
-    public bool HasWork => _isOpen || tables.HasChanges || publisher.Bytes > 0;
+    public bool HasWork =>
+        _isOpen || tables.HasChanges || publisher.Bytes > 0 || !ReferenceEquals(_storedErrors, activation.Status.Current.ToleratedErrors);
 
     public bool HasAdvanced => !ReferenceEquals(_committed, Position) && !_committed.Contains(Position);
 
@@ -80,7 +82,9 @@ internal sealed class Committer(
         {
             Split = split.GetCounts(), Fingerprint = Position.Fingerprint,
         }));
-        writer.SetState(StateTopic.StatusKey, StateRecords.Write(Advance(activation.Status.Current)));
+        var current = Advance(activation.Status.Current);
+        _storedErrors = current.ToleratedErrors;
+        writer.SetState(StateTopic.StatusKey, StateRecords.Write(current));
         await publisher.Tails.WriteAsync(writer);
         await writer.CommitAsync();
 

@@ -12,7 +12,7 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// </summary>
 internal sealed class Snapshotter(
     Activation activation, ISourceSession source, SemaphoreSlim gate, SemaphoreSlim sourceTurn, SnapshotLedger tables, Publisher publisher,
-    Committer committer, SplitTracker split)
+    Committer committer, SplitTracker split) : IDisposable
 {
     private const int TablesPerView = 32;
     private const int TurnMs = 20;
@@ -22,7 +22,11 @@ internal sealed class Snapshotter(
     private readonly Signal _wake = new();
     private readonly Signal _reached = new();
     private readonly Signal _advanced = new();
+    private readonly UnreadableTables _unreadable = new(activation, tables);
+    private readonly HashSet<TableName> _contradicted = [];
+    private KeylessRows? _keyless;
     private volatile bool _isStreamWaiting;
+    private long _turnEndsMs;
     private long _closesMs;
     private bool _hasWarned;
 
@@ -32,6 +36,8 @@ internal sealed class Snapshotter(
     /// <summary>Takes the snapshots until a failure or the cancellation.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        // The errors of the previous session no longer apply.
+        activation.Status.SetSnapshotErrors([]);
         while (true)
         {
             await _wake.WaitAsync(Timeout.Infinite, cancellationToken);
@@ -59,16 +65,24 @@ internal sealed class Snapshotter(
         }
     }
 
+    /// <summary>Stops reporting unreadable tables that no longer need a snapshot.</summary>
+    public void Prune() => _unreadable.Prune();
+
     /// <summary>Discards what the open view shows of a table, because the table's snapshot starts again.</summary>
-    public void Restart(TableName table) => _guard.Release(table);
+    public void Restart(TableName table) => Release(table);
+
+    /// <summary>Releases the temporary file, after the session's tasks have ended.</summary>
+    public void Dispose() => EndKeyless();
 
     /// <summary>Returns true if the open view does not delay a streamed change.</summary>
-    public bool Admits(Change change) => _guard.GetWaitMs(change, split.TransactionId!) == 0;
+    public bool Admits(Change change) => _keyless?.Name != change.Table.Name && _guard.GetWaitMs(change, split.TransactionId!) == 0;
 
     /// <summary>Waits until a streamed change may be published. The gate is released meanwhile.</summary>
     public async Task WaitForAdmissionAsync(Change change, CancellationToken cancellationToken)
     {
-        while (_guard.GetWaitMs(change, split.TransactionId!) is > 0 and var waitMs)
+        Change? early = null;
+        while (!(_keyless?.Name == change.Table.Name && _keyless.TryApply(change, out early))
+            && _guard.GetWaitMs(change, split.TransactionId!) is > 0 and var waitMs)
         {
             // The finished changes and the growing lag must reach Kafka, although the stream is within a transaction.
             committer.WaitingTimestampUs = change.TimestampUs;
@@ -85,13 +99,25 @@ internal sealed class Snapshotter(
         }
 
         committer.WaitingTimestampUs = 0;
+        await (early is null ? default : publisher.PublishAsync(early));
     }
 
     /// <summary>Returns false if no usable view was available.</summary>
     private async Task<bool> ReadViewAsync(CancellationToken cancellationToken)
     {
         await gate.WaitAsync(cancellationToken);
-        TableName[] names = [.. tables.Pending.Take(TablesPerView)];
+        TableName[] due = [.. _unreadable.SelectDue().Take(TablesPerView)];
+        var isWaiting = tables.Pending.Count > 0;
+        gate.Release();
+        if (due.Length == 0)
+        {
+            return !isWaiting;
+        }
+
+        var problems = await source.FindUnreadableAsync(due, cancellationToken);
+        await gate.WaitAsync(cancellationToken);
+        _unreadable.Update(due, problems);
+        TableName[] names = [.. due.Where(name => !problems.ContainsKey(name))];
         var published = committer.Position;
         var unfinished = split.GetUnfinished();
         _guard.Begin(names);
@@ -125,6 +151,7 @@ internal sealed class Snapshotter(
 
         await gate.WaitAsync(cancellationToken);
         _guard.End();
+        EndKeyless();
         _advanced.Set();
         if (isUsable && committer.HasWork)
         {
@@ -199,12 +226,22 @@ internal sealed class Snapshotter(
                 Release(name);
             }
 
-            if (committer.IsDue || committer.MustSplit)
+            var isDue = committer.IsDue || committer.MustSplit;
+            if (isDue)
             {
                 await committer.CommitAsync();
             }
 
-            await YieldAsync(cancellationToken);
+            // A turn that only waits for the server continues afterwards. The stream has the gate meanwhile.
+            if (hasRow && !isDue && Environment.TickCount64 < _turnEndsMs)
+            {
+                gate.Release();
+            }
+            else
+            {
+                await YieldAsync(cancellationToken);
+            }
+
             if (!hasRow || (reader!.Current.Table.Key.Length > 0 && Environment.TickCount64 >= _closesMs))
             {
                 return !hasRow;
@@ -218,6 +255,16 @@ internal sealed class Snapshotter(
     {
         _guard.Release(name);
         _advanced.Set();
+        if (_keyless?.Name == name)
+        {
+            EndKeyless();
+        }
+    }
+
+    private void EndKeyless()
+    {
+        _keyless?.Dispose();
+        _keyless = null;
     }
 
     /// <summary>Publishes the truncation, if one is due. Returns false if the snapshot must start again with another key.</summary>
@@ -240,6 +287,7 @@ internal sealed class Snapshotter(
 
         tables.Estimate = (table.Name, reader.EstimatedRows);
         _guard.StartReading(definition);
+        _keyless = definition.Key.Length == 0 && !_contradicted.Contains(table.Name) ? new KeylessRows(reader.Current) : null;
         _advanced.Set();
         return true;
     }
@@ -250,13 +298,17 @@ internal sealed class Snapshotter(
         var definition = reader.Current.Table;
         var table = tables[definition.Name] with { KeyDefinition = definition.KeyDefinition };
         var rows = table.Rows;
-        var endsMs = Environment.TickCount64 + TurnMs;
+        if (Environment.TickCount64 >= _turnEndsMs)
+        {
+            _turnEndsMs = Environment.TickCount64 + TurnMs;
+        }
+
         IsReading = true;
         for (; hasRow; hasRow = await reader.MoveNextAsync(cancellationToken))
         {
-            await publisher.PublishAsync(reader.Current);
+            await (_keyless?.Read(reader.Current.After!) == false ? default : publisher.PublishAsync(reader.Current));
             rows++;
-            if (Environment.TickCount64 >= endsMs || publisher.Bytes >= _limits.SplitAfterBytes)
+            if (Environment.TickCount64 >= _turnEndsMs || publisher.Bytes >= _limits.SplitAfterBytes || !reader.TryPrefetch())
             {
                 break;
             }
@@ -267,6 +319,13 @@ internal sealed class Snapshotter(
             // A table without a key cannot be resumed: it is read in one view, and starts again after an interruption.
             var hasKey = definition.Key.Length > 0;
             tables.Set(table with { TruncatesFirst = !hasKey, AfterKey = hasKey ? reader.GetKey() : null, Rows = rows });
+        }
+        else if (_keyless is { HasEarlyRows: true })
+        {
+            // The view of a non-transactional table can lack a row that the stream has changed.
+            _contradicted.Add(table.Name);
+            tables.Set(StoredTable.Repeat(table.Name));
+            activation.Log.Warning($"The snapshot of {table.Name} contradicts its changes. It starts again, and the changes wait for it.");
         }
         else
         {

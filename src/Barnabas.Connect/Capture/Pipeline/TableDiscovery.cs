@@ -11,6 +11,8 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
     private readonly Signal _ddl = new();
     private Listing? _listing;
     private IReadOnlyList<TableName>? _previous;
+    private List<Finding> _filterErrors = [];
+    private int _checkedStatements;
     private int _statements;
 
     /// <summary>Notes a DDL statement in the stream, which may have added a table.</summary>
@@ -39,12 +41,15 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
         var tables = await source.ListTablesAsync(cancellationToken);
         var retained = await source.GetRetainedBytesAsync(cancellationToken);
         Volatile.Write(ref _listing, new Listing(tables, statements));
+        if (_previous?.SequenceEqual(tables) != true || _checkedStatements != statements || _filterErrors.Count > 0)
+        {
+            _filterErrors = activation.RepeatFilterCheck(await source.ListObjectsAsync(cancellationToken));
+        }
+
+        (_previous, _checkedStatements) = (tables, statements);
+        activation.Status.SetTableErrors(source.Errors.Concat(_filterErrors).Select(error => error.ToString()));
         sourceTurn.Release();
         activation.Status.Update(status => status with { RetainedBytes = retained });
-        if (Interlocked.Exchange(ref _previous, tables) is { } previous && !previous.SequenceEqual(tables))
-        {
-            await activation.RepeatFilterCheckAsync(cancellationToken);
-        }
     }
 
     /// <summary>Applies the latest listing, if there is a new one. The caller holds the session's gate.</summary>
@@ -58,7 +63,7 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
             // A listing that began before a statement may lack the table that the statement created.
             if (listing.Statements == Volatile.Read(ref _statements))
             {
-                tables.RemoveUnlisted(listing.Tables);
+                tables.RemoveUnlisted(listing.Tables, activation.Settings.Tables);
             }
         }
     }

@@ -3,9 +3,13 @@ using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>A tail whose record is missing, and the tables whose rows go to its topic.</summary>
+internal sealed record LostTail(StoredTail Tail, List<TableName> Tables);
 
 /// <summary>
 /// Verifies that the data topics still have the records that the state describes. A transaction spans partitions, but a mirror copies each
@@ -13,8 +17,26 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// </summary>
 internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog log)
 {
+    /// <summary>Returns the losses in the topics of the captured tables. Another topic may have been deleted on purpose.</summary>
+    public async Task<List<LostTail>> FindLossesAsync(StoredState state, IChangeEncoder encoder, CancellationToken cancellationToken)
+    {
+        var tails = state.ReadTails();
+        if (tails.Count == 0)
+        {
+            return [];
+        }
+
+        string? GetTopic(TableName table, ChangeKind kind) =>
+            encoder.Route(new Change { Kind = kind, Table = new Table(table, [], []) })?.Name;
+        var captured = state.ReadTables().Where(table => table.Stage != TableStage.Gone).Select(table => table.Name).ToList();
+        var tablesByTopic = captured.ToLookup(table => GetTopic(table, ChangeKind.Insert));
+        var topics = captured.Select(table => GetTopic(table, ChangeKind.Ddl)).Concat(tablesByTopic.Select(topic => topic.Key)).ToHashSet();
+        return (await FindLostAsync(tails.FindAll(tail => topics.Contains(tail.Topic)), cancellationToken))
+            .ConvertAll(tail => new LostTail(tail, [.. tablesByTopic[tail.Topic]]));
+    }
+
     /// <summary>Returns the tails whose records are missing or aborted. Retention and compaction do not count as a loss.</summary>
-    public async Task<List<StoredTail>> FindLostAsync(List<StoredTail> tails, CancellationToken cancellationToken)
+    private async Task<List<StoredTail>> FindLostAsync(List<StoredTail> tails, CancellationToken cancellationToken)
     {
         if (tails.Count == 0)
         {

@@ -1,5 +1,5 @@
 using Barnabas.Connect.Capture.Pipeline.State;
-using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
@@ -10,48 +10,42 @@ internal sealed class TopicRepair(Activation activation)
     /// <exception cref="ConnectException">Records are missing, and <c>snapshot</c> forbids reading their table again.</exception>
     public async Task<bool> RunAsync(StoredState state, CancellationToken cancellationToken)
     {
-        var tails = state.ReadTails();
-        if (tails.Count == 0)
+        var losses = await new TailCheck(activation.Admin, activation.Clients, activation.Log)
+            .FindLossesAsync(state, activation.Encoder, cancellationToken);
+        if (losses.Count == 0)
         {
             return false;
         }
 
-        // The topic of a table that is no longer captured may have been deleted on purpose.
-        var stored = state.ReadTables();
-        var captured = stored.Where(table => table.Stage != TableStage.Gone).Select(table => table.Name).ToList();
-        var tablesByTopic = captured.ToLookup(table => GetTopic(table, ChangeKind.Insert));
-        var topics = captured.Select(table => GetTopic(table, ChangeKind.Ddl)).Concat(tablesByTopic.Select(topic => topic.Key)).ToHashSet();
-        var lost = await new TailCheck(activation.Admin, activation.Clients, activation.Log)
-            .FindLostAsync(tails.FindAll(tail => topics.Contains(tail.Topic)), cancellationToken);
-        if (lost.Count == 0)
+        var ledger = new SnapshotLedger(state.ReadTables(), activation.Settings.Snapshot);
+        foreach (var finding in Repair(losses, ledger, state))
         {
-            return false;
-        }
-
-        var ledger = new SnapshotLedger(stored, activation.Settings.Snapshot);
-        foreach (var tail in lost.DistinctBy(tail => tail.Topic))
-        {
-            var tables = tablesByTopic[tail.Topic].ToList();
-            var problem = $"Partition {tail.Partition} of the topic {tail.Topic} lacks the record that the capture committed at offset "
-                + $"{tail.Offset}. A failover of Kafka has lost records, or the topic was deleted.";
-            if (!tables.TrueForAll(ledger.TryRepeat))
-            {
-                throw new ConnectException(
-                    $"{problem} Run 'barnabas capture reset FILE --to snapshot --execute' to read the tables again. To continue without "
-                    + $"the records, use --to '{state.ReadCheckpoint()!.Position}'.");
-            }
-
-            activation.Log.Warning(tables.Count == 0
-                ? $"{problem} The topic may lack DDL statements."
-                : $"{problem} The capture takes a new snapshot of {string.Join(", ", tables)}.");
+            activation.Log.Warning(finding.IsError ? throw new ConnectException($"{finding}.") : $"{finding}.");
         }
 
         ledger.WriteChanges(activation.Writer);
-        lost.ForEach(tail => activation.Writer.SetState(tail.Key, null));
+        losses.ForEach(loss => activation.Writer.SetState(loss.Tail.Key, null));
         await activation.Writer.CommitAsync();
         return true;
     }
 
-    private string? GetTopic(TableName table, ChangeKind kind) =>
-        activation.Encoder.Route(new Change { Kind = kind, Table = new Table(table, [], []) })?.Name;
+    /// <summary>Schedules the snapshots in a ledger, and returns a finding for each topic. A forbidden repair is an error.</summary>
+    public static List<Finding> Repair(List<LostTail> losses, SnapshotLedger ledger, StoredState state)
+    {
+        List<Finding> findings = [];
+        foreach (var (tail, tables) in losses.DistinctBy(loss => loss.Tail.Topic))
+        {
+            var isRepaired = tables.TrueForAll(table => ledger.TryRepeat(table));
+            var outcome = !isRepaired
+                ? "Run 'barnabas capture reset FILE --to snapshot --execute' to read the tables again. To continue without the records, "
+                    + $"use --to '{state.ReadCheckpoint()!.Position}'"
+                : tables.Count == 0 ? "The topic may lack DDL statements"
+                : $"The capture takes a new snapshot of {string.Join(", ", tables)}";
+            findings.Add(new Finding(
+                !isRepaired, $"Partition {tail.Partition} of the topic {tail.Topic} lacks the record that the capture committed at offset "
+                + $"{tail.Offset}. A failover of Kafka has lost records, or the topic was deleted. {outcome}"));
+        }
+
+        return findings;
+    }
 }

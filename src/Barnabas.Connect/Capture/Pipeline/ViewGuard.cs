@@ -19,6 +19,9 @@ internal sealed class ViewGuard(PipelineLimits limits)
     private long _patienceMs = limits.StreamWaitMs;
     private bool _hasLostTable;
 
+    // A view that waits for a lock may never open. Changes therefore wait for an opening only after they have spoiled the previous one.
+    private bool _delaysOpening;
+
     /// <summary>True once the stream has published every transaction of the view.</summary>
     public bool IsReached { get; private set; }
 
@@ -36,11 +39,13 @@ internal sealed class ViewGuard(PipelineLimits limits)
     {
         _position = view;
         _waitingSinceMs = null;
+        var hasDelayed = _delaysOpening;
         foreach (var (table, transaction) in _tables)
         {
             if (transaction is not null && !view.ContainsTransaction(transaction))
             {
-                _hasLostTable |= _tables.Remove(table);
+                _tables.Remove(table);
+                (_hasLostTable, _delaysOpening) = (hasDelayed, true);
             }
         }
 
@@ -85,7 +90,7 @@ internal sealed class ViewGuard(PipelineLimits limits)
 
         var nowMs = Environment.TickCount64;
         var remainingMs = (_waitingSinceMs ??= nowMs) + _patienceMs - nowMs;
-        if (remainingMs > 0)
+        if (remainingMs > 0 && (_position is not null || _delaysOpening))
         {
             return (int)remainingMs;
         }
@@ -114,6 +119,7 @@ internal sealed class ViewGuard(PipelineLimits limits)
             _patienceMs = limits.StreamWaitMs;
         }
 
+        _delaysOpening &= _position is not null;
         _tables.Clear();
         _position = null;
         _current = null;

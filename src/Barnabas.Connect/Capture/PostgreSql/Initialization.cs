@@ -21,14 +21,35 @@ internal sealed class Initialization(
     /// <summary>The entry of the state with the name of the slot that the capture created. Otherwise it has a dash.</summary>
     private const string SlotKey = "slot";
 
+    /// <summary>The entry of the state with the system identifier of the server to which <see cref="SlotKey"/> refers.</summary>
+    private const string ServerKey = "slot-server";
+
     private static readonly TimeSpan SlotCreationTimeout = TimeSpan.FromMinutes(1);
 
     private readonly ReplicationSlot _slot = new(connection, names);
     private readonly CatalogScope _scope = CatalogScope.Create(settings, names, state);
 
-    /// <summary>True if the capture created the slot. A release without the entry always created its slot.</summary>
-    public bool OwnsSlot => names.IsSlotDerived
-        || (state is not null && (!state.TryGetValue(SlotKey, out byte[]? created) || Ascii.Equals(created, names.Slot)));
+    /// <summary>Returns true if the capture created the slot. In case of doubt, it did not.</summary>
+    public async Task<bool> OwnsSlotAsync(CancellationToken cancellationToken)
+    {
+        if (state?.GetValueOrDefault(SlotKey) is { } created)
+        {
+            // Another server may have another program's slot with a name that the user chose.
+            return Ascii.Equals(created, names.Slot) && (names.IsSlotDerived
+                || (await IdentifyAsync(cancellationToken)).SystemId == Encoding.ASCII.GetString(state.GetValueOrDefault(ServerKey, [])));
+        }
+
+        // A first start creates its publication, then its slot, and then its state. It may have been interrupted.
+        bool ownsPublication = await new Publication(connection, settings, _scope).DropAsync(execute: false, cancellationToken);
+        if (state is null)
+        {
+            return ownsPublication && settings.Source.Slot is null;
+        }
+
+        // A release without the entry created a slot, but source.slot may have changed since then.
+        return names.IsSlotDerived || (ownsPublication && await connection.QueryValueAsync(
+            "SELECT count(*) FROM pg_replication_slots WHERE database = current_database() AND NOT temporary", cancellationToken) == "1");
+    }
 
     /// <summary>Returns the checkpoint of a first start, which continues from an existing slot.</summary>
     public Task<SourceCheckpoint> StartAsync(CancellationToken cancellationToken) => RunAsync(null, keepsPending: true, cancellationToken);
@@ -44,17 +65,17 @@ internal sealed class Initialization(
             throw new ConnectException($"Cannot start, because {_slot.DescribeForeign()}.");
         }
 
-        ReplicationSystemIdentification server;
-        await using (WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancellationToken))
-        {
-            server = await wal.IdentifyAsync(cancellationToken);
-        }
+        // A reset that an exclusion prevents must leave the slot as it is.
+        var catalog = new TableCatalog(connection, _scope);
+        (await catalog.ListAsync(cancellationToken)).ForEach(catalog.VerifyExclusions);
+        ReplicationSystemIdentification server = await IdentifyAsync(cancellationToken);
+        bool ownsSlot = await OwnsSlotAsync(cancellationToken);
 
         // This comes first because it fails if another capture reads the slot, whose publication must then stay as it is.
         var publication = new Publication(connection, settings, _scope);
         if (position is null)
         {
-            position = await ReuseOrDropSlotAsync(publication, server, keepsPending, cancellationToken);
+            position = await ReuseOrDropSlotAsync(publication, server, keepsPending, ownsSlot, cancellationToken);
         }
         else
         {
@@ -65,7 +86,7 @@ internal sealed class Initialization(
         // The session repeats the update, and reports its warnings.
         await publication.CreateAsync(cancellationToken);
         List<CatalogTable> tables = await publication.UpdateAsync(_ => { }, cancellationToken);
-        bool ownsSlot = position is null || OwnsSlot;
+        ownsSlot |= position is null;
         if (position is null)
         {
             await using QueryConnection patient =
@@ -79,13 +100,22 @@ internal sealed class Initialization(
         {
             [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
             [SlotKey] = Encoding.ASCII.GetBytes(ownsSlot ? names.Slot : "-"),
+            [ServerKey] = Encoding.ASCII.GetBytes(server.SystemId),
         };
+        _scope.Names.Store((key, value) => entries[key] = value!);
         return new SourceCheckpoint(ServerHistory.GetIdentity(server), position, entries);
+    }
+
+    private async Task<ReplicationSystemIdentification> IdentifyAsync(CancellationToken cancellationToken)
+    {
+        await using WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancellationToken);
+        return await wal.IdentifyAsync(cancellationToken);
     }
 
     /// <summary>Returns the position from which the existing slot continues, or null if a new slot is needed.</summary>
     private async Task<LsnPosition?> ReuseOrDropSlotAsync(
-        Publication publication, ReplicationSystemIdentification server, bool keepsPending, CancellationToken cancellationToken)
+        Publication publication, ReplicationSystemIdentification server, bool keepsPending, bool ownsSlot,
+        CancellationToken cancellationToken)
     {
         await _slot.WaitForReleaseAsync(cancellationToken);
         if (await _slot.ReadAsync(cancellationToken) is not { } slot)
@@ -98,7 +128,7 @@ internal sealed class Initialization(
             return slot.Confirmed;
         }
 
-        if (OwnsSlot)
+        if (ownsSlot)
         {
             await _slot.DropAsync(execute: true, cancellationToken);
             return null;

@@ -19,7 +19,6 @@ internal sealed class PostgreSqlSession : ISourceSession
     private readonly CaptureSettings _settings;
     private readonly ObjectNames _names;
     private readonly LsnPosition _start;
-    private readonly KnownNames _formerNames;
     private readonly CatalogScope _scope;
     private readonly KnownTables _known;
     private readonly KnownPartitions _partitions;
@@ -34,13 +33,14 @@ internal sealed class PostgreSqlSession : ISourceSession
         var start = (LsnPosition)checkpoint.Position;
         _start = start.Last?.Publication == names.Publication ? start
             : new LsnPosition(start.Value, new LastCommit(start.Value, 0, names.Publication));
-        _formerNames = new KnownNames(settings.Tables, checkpoint.State, _warnings);
-        _scope = CatalogScope.Create(settings, names, checkpoint.State) with { Filter = _formerNames.Filter, Names = _formerNames };
+        _scope = CatalogScope.Create(settings, names, checkpoint.State, _warnings);
         _known = new KnownTables(checkpoint.State, settings.TakesSnapshots);
         _partitions = new KnownPartitions(connection, checkpoint.State, settings.Name);
     }
 
     public string Server => _connection.Endpoint.ToString();
+
+    public IReadOnlyList<Finding> Errors { get; private set; } = [];
 
     /// <summary>Verifies that the server can continue from a checkpoint. The session then owns the connection.</summary>
     public static async Task<PostgreSqlSession> OpenAsync(
@@ -81,18 +81,31 @@ internal sealed class PostgreSqlSession : ISourceSession
 
         var relations = new RelationCache(_connection, _scope, _known);
         await RunDecodingAsync(
-            new ChangeStream(_wal, relations, _known, _partitions, _formerNames, sink, _warnings, _start).RunAsync(cancellationToken));
+            new ChangeStream(_wal, relations, _known, _partitions, _scope.Names, sink, _warnings, _start).RunAsync(cancellationToken));
     }
 
     public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);
 
     public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken)
     {
-        List<CatalogTable> tables =
-            await new Publication(_connection, _settings, _scope).UpdateAsync(_warnings.Warn, cancellationToken);
+        var publication = new Publication(_connection, _settings, _scope);
+        List<CatalogTable> tables = await publication.UpdateAsync(_warnings.Warn, cancellationToken);
+        Errors = publication.Errors;
         await _partitions.CompareAsync(tables, cancellationToken);
         _known.Report(tables);
         return tables.ConvertAll(table => table.Name);
+    }
+
+    public async Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
+        await new TableCatalog(_connection, _scope).ListObjectsAsync(cancellationToken);
+
+    public async Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(
+        IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
+    {
+        var publication = new Publication(_connection, _settings, _scope);
+        return (await new TableCatalog(_connection, _scope).ListAsync(tables.Contains, cancellationToken))
+            .Select(table => (table.Name, Problem: publication.CheckSnapshot(table))).Where(table => table.Problem is not null)
+            .ToDictionary(table => table.Name, table => table.Problem!);
     }
 
     public async Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>

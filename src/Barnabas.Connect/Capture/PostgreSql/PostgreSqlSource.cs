@@ -14,11 +14,43 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
 
     private readonly ObjectNames _names = new(settings);
 
+    private IReadOnlyDictionary<string, byte[]>? State { get; init; }
+
+    public ISource WithState(IReadOnlyDictionary<string, byte[]> state) => new PostgreSqlSource(settings) { State = state };
+
+    public Task VerifyAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) => RunOnPrimaryAsync(
+        async connection =>
+        {
+            await using WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancellationToken);
+            await ServerHistory.VerifyAsync(wal, connection.Endpoint, checkpoint, cancellationToken);
+            var publication = new Publication(connection, settings, CreateScope());
+            if (!await publication.ExistsAsync(cancellationToken))
+            {
+                throw publication.CreateMissingError();
+            }
+
+            // A running capture has verified its slot, and advances it meanwhile.
+            var slot = new ReplicationSlot(connection, _names);
+            if (await slot.ReadAsync(cancellationToken) is not { ActiveProcess: not null })
+            {
+                var position = (LsnPosition)checkpoint.Position;
+                LsnPosition confirmed = await slot.VerifyAsync(position, cancellationToken);
+                if (position.Last?.Publication == _names.Publication)
+                {
+                    await ServerHistory.VerifyLastCommitAsync(connection.Endpoint, _names, confirmed, position, cancellationToken);
+                }
+            }
+
+            return checkpoint;
+        },
+        cancellationToken);
+
     public SourcePosition ParsePosition(string text, string? fingerprint = null) =>
         new LsnPosition(LsnPosition.Parse(text).Value, fingerprint is null ? null : LastCommit.Parse(fingerprint));
 
     public Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync<IReadOnlyList<Finding>>(
-        async connection => await new ServerCheck(connection, settings, _names).RunAsync(cancellationToken), cancellationToken);
+        async connection => await new ServerCheck(connection, settings, _names, CreateScope()).RunAsync(cancellationToken),
+        cancellationToken);
 
     public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync<IReadOnlyList<Table>>(
         async connection => await CreateCatalog(connection).DescribeAsync(settings.Tables.Includes, cancellationToken), cancellationToken);
@@ -47,7 +79,7 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         async connection =>
         {
             List<string> objects = [];
-            if (new Initialization(connection, settings, _names, state).OwnsSlot
+            if (await new Initialization(connection, settings, _names, state).OwnsSlotAsync(cancellationToken)
                 && await new ReplicationSlot(connection, _names).DropAsync(execute, cancellationToken))
             {
                 objects.Add($"replication slot {_names.Slot}");
@@ -63,7 +95,9 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         },
         cancellationToken);
 
-    private TableCatalog CreateCatalog(QueryConnection connection) => new(connection, CatalogScope.Create(settings, _names, null));
+    private CatalogScope CreateScope() => CatalogScope.Create(settings, _names, State);
+
+    private TableCatalog CreateCatalog(QueryConnection connection) => new(connection, CreateScope());
 
     private Task<T> RunOnPrimaryAsync<T>(Func<QueryConnection, Task<T>> action, CancellationToken cancellationToken) => TryHostsAsync(
         CommandApplication,

@@ -10,13 +10,16 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 
 /// <summary>
 /// The publication that selects the tables of the stream. The capture changes and drops it only if it has the capture's comment and
-/// <c>source.publication</c> is not set. Stateless.
+/// <c>source.publication</c> is not set. Owned by one call.
 /// </summary>
 internal sealed class Publication(QueryConnection connection, CaptureSettings settings, CatalogScope scope)
 {
     private const string Operations = "publish = 'insert, update, delete, truncate'";
 
     private readonly TableCatalog _catalog = new(connection, scope);
+
+    /// <summary>The errors for which <see cref="UpdateAsync"/> has omitted tables.</summary>
+    public List<Finding> Errors { get; } = [];
 
     private string Name => scope.Publication;
 
@@ -67,8 +70,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<List<CatalogTable>> UpdateAsync(Action<string> warn, CancellationToken cancellationToken)
     {
-        Definition definition = await ReadAsync(cancellationToken) ?? throw new ConnectException(
-            $"Publication {Name} does not exist, so PostgreSQL did not record the changes for this capture. {Remedies.Reset}");
+        Definition definition = await ReadAsync(cancellationToken) ?? throw CreateMissingError();
         List<CatalogTable> tables = await _catalog.ListAsync(cancellationToken);
         if (CheckDefinition(definition, tables).FirstOrDefault() is { } problem)
         {
@@ -83,15 +85,14 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         List<CatalogTable> captured = [];
         foreach (CatalogTable table in tables)
         {
-            Finding? error = TableRules.CheckDefinition(table, connection.Version)
-                .Concat(TableRules.CheckAccess(table, settings, scope.Filter)).FirstOrDefault()
-                ?? (CanCover(table) ? null : DescribeUnpublished(table));
-            if (error is not null)
+            if ((FindError(table, settings) ?? (CanCover(table) ? null : DescribeUnpublished(table))) is { } error)
             {
+                Errors.Add(error);
                 warn($"Table {table.Name} is not captured until this is fixed: {error}");
             }
             else if (table.Membership is not null)
             {
+                _catalog.VerifyExclusions(table);
                 captured.Add(table);
                 TableRules.CheckOldRows(table).Concat(TableRules.CheckKey(table)).ToList().ForEach(warning => warn(warning.ToString()));
             }
@@ -99,6 +100,15 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
 
         return captured;
     }
+
+    /// <summary>Returns why a snapshot cannot read a table, or why the stream would not follow that snapshot. Otherwise null.</summary>
+    public Finding? CheckSnapshot(CatalogTable table) =>
+        FindError(table, settings with { Snapshot = SnapshotMode.Initial })
+        ?? (table.Membership is null ? DescribeUnpublished(table) : null);
+
+    /// <summary>Returns the error for a resumed capture whose publication has been dropped.</summary>
+    public ConnectException CreateMissingError() =>
+        new($"Publication {Name} does not exist, so PostgreSQL did not record the changes for this capture. {Remedies.Reset}");
 
     /// <summary>Drops the publication if it is the capture's own, and returns whether it is.</summary>
     public async Task<bool> DropAsync(bool execute, CancellationToken cancellationToken)
@@ -111,6 +121,9 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
 
         return isOwn;
     }
+
+    private Finding? FindError(CatalogTable table, CaptureSettings access) =>
+        TableRules.CheckDefinition(table, connection.Version).Concat(TableRules.CheckAccess(table, access, scope.Filter)).FirstOrDefault();
 
     private bool IsPublishable(CatalogTable table) => !TableRules.CheckDefinition(table, connection.Version).Any();
 

@@ -9,12 +9,10 @@ using static Barnabas.Connect.Capture.PostgreSql.SqlText;
 namespace Barnabas.Connect.Capture.PostgreSql;
 
 /// <summary>Finds the problems that <c>capture check</c> reports, and changes nothing. Stateless.</summary>
-internal sealed class ServerCheck(QueryConnection connection, CaptureSettings settings, ObjectNames names)
+internal sealed class ServerCheck(QueryConnection connection, CaptureSettings settings, ObjectNames names, CatalogScope scope)
 {
     private const int MinMajorVersion = 14;
     private const string NeedsRestart = "and a change needs a restart of the server";
-
-    private readonly CatalogScope _scope = CatalogScope.Create(settings, names, null);
 
     /// <summary>Returns the problems, in an order in which their SQL can run.</summary>
     public async Task<List<Finding>> RunAsync(CancellationToken cancellationToken)
@@ -24,14 +22,14 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
             return [new(true, $"PostgreSQL {connection.Version} is not supported; upgrade to version {MinMajorVersion} or later")];
         }
 
-        List<CatalogTable> tables = await new TableCatalog(connection, _scope).ListAsync(cancellationToken);
+        List<CatalogTable> tables = await new TableCatalog(connection, scope).ListAsync(cancellationToken);
         List<Finding> findings =
         [
             .. await CheckServerAsync(cancellationToken),
             .. tables.SelectMany(table => TableRules.CheckDefinition(table, connection.Version))
-                .Concat(tables.SelectMany(table => TableRules.CheckAccess(table, settings, _scope.Filter)))
+                .Concat(tables.SelectMany(table => TableRules.CheckAccess(table, settings, scope.Filter)))
                 .Select(finding => finding with { IsTolerable = true }),
-            .. await new Publication(connection, settings, _scope).CheckAsync(tables, cancellationToken),
+            .. await new Publication(connection, settings, scope).CheckAsync(tables, cancellationToken),
             .. tables.SelectMany(TableRules.CheckKey),
             .. tables.SelectMany(TableRules.CheckOldRows),
             .. await CheckToastAsync(tables, cancellationToken),
@@ -79,8 +77,7 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
                 // A first start replaces its own slot. A resumption stops when it connects, with an error that names its position.
                 findings.Add(new(false, $"replication slot {names.Slot} is invalidated; reset the capture with --to snapshot"));
                 break;
-            case { } existing when !names.IsSlotDerived
-                && !await new Publication(connection, settings, _scope).ExistsAsync(cancellationToken):
+            case { } existing when !await new Publication(connection, settings, scope).ExistsAsync(cancellationToken):
                 findings.Add(slot.DescribeUnusable(existing) with { IsTolerable = true });
                 break;
         }

@@ -62,10 +62,13 @@ internal sealed class Change
     /// <summary>PostgreSQL: the end LSN of the previous commit, if known. Debezium's <c>sequence</c> starts with it.</summary>
     public ulong? LastCommitLsn { get; set; }
 
+    /// <summary>Returns a copy that shares the rows of this change.</summary>
+    public Change Copy() => (Change)MemberwiseClone();
+
     /// <summary>Returns the truncation that precedes a snapshot, with the table and the source fields of this row.</summary>
     public Change ToTruncation()
     {
-        var truncation = (Change)MemberwiseClone();
+        var truncation = Copy();
         (truncation.Kind, truncation.Before, truncation.After) = (ChangeKind.Truncate, null, null);
         truncation.PrecedesSnapshot = true;
         return truncation;

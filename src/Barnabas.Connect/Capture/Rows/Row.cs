@@ -1,3 +1,6 @@
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
+
 namespace Barnabas.Connect.Capture.Rows;
 
 /// <summary>
@@ -146,6 +149,23 @@ internal sealed class Row
         }
 
         return isEqual;
+    }
+
+    /// <summary>Adds a slot to a hash. Slots for which <see cref="ValueEquals"/> holds add the same bytes.</summary>
+    public void AppendTo(XxHash3 hash, int slot)
+    {
+        Slot value = _slots[slot];
+        bool isIndirect = value.Kind is ValueKind.Bytes or ValueKind.Array;
+        hash.Append(MemoryMarshal.AsBytes((ReadOnlySpan<long>)[(long)value.Kind, value.Bits, isIndirect ? 0 : value.First, value.Second]));
+        if (value.Kind == ValueKind.Bytes)
+        {
+            hash.Append(GetBytes(slot));
+        }
+
+        for (int i = 0; value.Kind == ValueKind.Array && i < value.Second; i++)
+        {
+            AppendTo(hash, value.First + i);
+        }
     }
 
     private int AddSlots(int count)

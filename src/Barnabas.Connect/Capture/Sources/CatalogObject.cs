@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
 
 namespace Barnabas.Connect.Capture.Sources;
@@ -22,4 +23,18 @@ internal sealed record CatalogObject(TableName Name, ObjectKind Kind)
 
     /// <summary>The names of the columns. A source may omit them unless the table is selected and columns are excluded.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];
+
+    /// <summary>The qualified former names of the columns, which <c>columns.exclude</c> also matches.</summary>
+    public ILookup<string, string>? FormerNames { get; init; }
+
+    /// <summary>Returns the object with its columns, and with the former names that a filter follows.</summary>
+    public CatalogObject WithColumns(IReadOnlyList<string> columns, TableFilter filter) => this with
+    {
+        Columns = columns,
+        FormerNames = columns.SelectMany(column => filter.GetFormerNames(Name, column), (column, former) => (column, former))
+            .ToLookup(pair => pair.column, pair => pair.former),
+    };
+
+    /// <summary>Returns the qualified current and former names of a column.</summary>
+    public IEnumerable<string> GetNames(string column) => (FormerNames?[column] ?? []).Prepend($"{Name}.{column}");
 }

@@ -11,5 +11,8 @@ internal sealed record Finding(bool IsError, string Problem, string? Sql = null)
     /// </summary>
     public bool IsTolerable { get; init; }
 
+    /// <summary>The table whose check found the problem, if the source repeats that check.</summary>
+    public Rows.TableName? Table { get; init; }
+
     public override string ToString() => Sql is null ? Problem : $"{Problem}; run: {Sql}";
 }

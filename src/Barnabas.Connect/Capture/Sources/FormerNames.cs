@@ -12,6 +12,9 @@ internal sealed class FormerNames
     /// <summary>The prefix of the entries in the source's state.</summary>
     public const string KeyPrefix = "former-names/";
 
+    /// <summary>The new name of a column that was dropped.</summary>
+    public const string Dropped = "";
+
     // Tables that are each created like the previous one form an endless chain.
     private const int MaxTables = 64;
 
@@ -30,15 +33,7 @@ internal sealed class FormerNames
     /// <summary>Returns true, and warns, if a former name of a column is excluded.</summary>
     public bool Excludes(TableName table, string column, Func<string, bool> isExcluded)
     {
-        string? former;
-        lock (_lock)
-        {
-            former = _entries.TryGetValue(GetKey(table), out var entry)
-                ? entry.Tables.Prepend(table)
-                    .SelectMany(name => GetColumnNames(entry, column).Select(other => $"{name}.{other}")).FirstOrDefault(isExcluded)
-                : null;
-        }
-
+        var former = GetNames(table, column).FirstOrDefault(isExcluded);
         if (former is not null)
         {
             _warnings.Warn(
@@ -46,6 +41,29 @@ internal sealed class FormerNames
         }
 
         return former is not null;
+    }
+
+    /// <summary>Returns the qualified names that a column may have had. The result may include its current name.</summary>
+    public IEnumerable<string> GetNames(TableName table, string column) => Find(table) is { } entry
+        ? entry.Tables.Prepend(table).SelectMany(name => GetColumnNames(entry, column).Select(other => $"{name}.{other}"))
+        : [];
+
+    /// <summary>Returns the later names of a column, which include <see cref="Dropped"/> if the column was dropped.</summary>
+    public IEnumerable<string> GetSuccessors(TableName table, string column) => (Find(table)?.Columns ?? [])
+        .Where(pair => pair.Former.Equals(column, StringComparison.OrdinalIgnoreCase)).Select(pair => pair.Name);
+
+    /// <summary>Notes that a table has these columns, so that an earlier drop no longer explains the absence of one.</summary>
+    public void Revive(TableName table, IReadOnlyList<string> columns)
+    {
+        lock (_lock)
+        {
+            if (Find(table) is { } entry)
+            {
+                var kept = entry.Columns
+                    .Where(pair => pair.Name != Dropped || !columns.Contains(pair.Former, StringComparer.OrdinalIgnoreCase));
+                Set(table, entry with { Columns = [.. kept] });
+            }
+        }
     }
 
     /// <summary>Notes that a table has received the rows or the definition of another table.</summary>
@@ -91,14 +109,14 @@ internal sealed class FormerNames
         }
     }
 
-    /// <summary>Passes the changed entries to the sink. Only the stream may call it.</summary>
-    public void Store(IChangeSink sink)
+    /// <summary>Passes on the changed entries of the state. During a session, only the stream may call it.</summary>
+    public void Store(Action<string, byte[]?> setState)
     {
         lock (_lock)
         {
             foreach (var key in _changed)
             {
-                sink.SetState(key, _entries.TryGetValue(key, out var entry) ? Serialize(entry) : null);
+                setState(key, _entries.TryGetValue(key, out var entry) ? Serialize(entry) : null);
             }
 
             _changed.Clear();
@@ -116,6 +134,14 @@ internal sealed class FormerNames
     {
         var (tables, columns) = NamePairs.Parse(bytes);
         return new Entry(tables, columns);
+    }
+
+    private Entry? Find(TableName table)
+    {
+        lock (_lock)
+        {
+            return _entries.GetValueOrDefault(GetKey(table));
+        }
     }
 
     private void Set(TableName table, Entry entry)

@@ -32,7 +32,7 @@ internal interface IChangeSink
     /// Reports that the rows of a selected table changed without row events. The pipeline truncates the table's topic and reads the
     /// table again, or warns if <c>snapshot</c> forbids that. The request is committed like an entry of <see cref="SetState"/>.
     /// </summary>
-    void RequestSnapshot(TableName table);
+    void RequestSnapshot(TableName table, SnapshotCause cause);
 
     /// <summary>Ends the transaction. It may have had no changes.</summary>
     /// <param name="position">The position after the transaction.</param>

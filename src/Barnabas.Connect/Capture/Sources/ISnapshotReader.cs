@@ -17,6 +17,9 @@ internal interface ISnapshotReader : IAsyncDisposable
     /// <summary>Advances to the next row, and returns false at the end of the table.</summary>
     ValueTask<bool> MoveNextAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns true if <see cref="MoveNextAsync"/> would not wait for the server. The current row remains valid.</summary>
+    bool TryPrefetch();
+
     /// <summary>Returns the current row's key in a form that the source defines. It is not called for a table without a key.</summary>
     string GetKey();
 }

@@ -9,6 +9,12 @@ namespace Barnabas.Connect.Capture.Sources;
 /// </summary>
 internal interface ISource
 {
+    /// <summary>Returns a source whose checks and listings use a stored state, and so follow the former names of columns.</summary>
+    ISource WithState(IReadOnlyDictionary<string, byte[]> state);
+
+    /// <summary>Fails if <see cref="ConnectAsync"/> would reject the checkpoint. It does not disturb a running capture.</summary>
+    Task VerifyAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken);
+
     /// <summary>Validates the server's settings, the grants and the tables, and changes nothing. It runs before each start.</summary>
     Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken);
 

@@ -12,6 +12,9 @@ internal interface ISourceSession : IAsyncDisposable
     /// <summary>The host and port of the server, for the log and the status.</summary>
     string Server { get; }
 
+    /// <summary>The errors of the selected tables as of the last listing. The session continues despite them.</summary>
+    IReadOnlyList<Finding> Errors { get; }
+
     /// <summary>Delivers every transaction after the checkpoint in commit order. It ends only with an exception.</summary>
     Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken);
 
@@ -23,6 +26,12 @@ internal interface ISourceSession : IAsyncDisposable
     /// snapshot of each. When the call returns, the stream must cover the tables: PostgreSQL adds them to its publication here.
     /// </summary>
     Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns what <see cref="ISource.ListObjectsAsync"/> does, with the former names that the session knows.</summary>
+    Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns the tables that a snapshot cannot read, such as for a missing privilege, each with its problem.</summary>
+    Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken);
 
     /// <summary>Returns the current definitions of those of the tables that exist.</summary>
     Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken);

@@ -94,7 +94,7 @@ internal sealed class RecordedStream : IChangeSink, IAsyncDisposable
         }
     }
 
-    public void RequestSnapshot(TableName table) => Add($"Snapshot {table.Name}");
+    public void RequestSnapshot(TableName table, SnapshotCause cause) => Add($"Snapshot {table.Name}");
 
     public ValueTask CommitAsync(SourcePosition position)
     {

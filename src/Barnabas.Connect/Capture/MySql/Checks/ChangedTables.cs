@@ -15,24 +15,35 @@ internal sealed class ChangedTables(CaptureSettings settings, WarningLog warning
     private readonly ConcurrentQueue<TableName> _changed = new();
     private HashSet<TableName>? _checked;
 
+    /// <summary>The errors as of the last listing.</summary>
+    public IReadOnlyList<Finding> Errors { get; private set; } = [];
+
     public void Add(TableName table) => _changed.Enqueue(table);
 
-    /// <summary>Logs the findings of the listed tables that are new or have changed since the previous listing.</summary>
+    /// <summary>Checks the listed tables that are new, have changed or had an error, and logs the findings.</summary>
     public void Check(MySqlSession session, List<TableName> listed)
     {
-        var known = _checked ?? [.. listed];
+        // The start of the capture has logged the findings of the first listing.
+        var isFirst = _checked is null;
+        var known = _checked ?? [];
         while (_changed.TryDequeue(out var table))
         {
             known.Remove(table);
         }
 
+        known.ExceptWith(Errors.Select(error => error.Table).OfType<TableName>());
         _checked = [.. listed];
-        if (listed.FindAll(table => !known.Contains(table)) is { Count: > 0 } tables)
+        var tables = listed.FindAll(table => !known.Contains(table));
+        if (tables.Count > 0 || Errors.Count > 0)
         {
-            foreach (var finding in TableChecks.Check(session, settings, new GrantChecks(session), tables))
+            string[] databases = [.. (Errors.Count > 0 ? listed : tables).Select(table => table.Schema).Distinct()];
+            List<Finding> findings = [.. TableChecks.Check(session, settings, new GrantChecks(session), tables, databases)];
+            foreach (var finding in isFirst ? [] : findings.Except(Errors))
             {
                 warnings.Warn(finding.ToString());
             }
+
+            Errors = findings.FindAll(finding => finding.IsError);
         }
     }
 }

@@ -33,23 +33,23 @@ internal static class TableChecks
             return [new Finding(false, "tables matches no table that the user can see; check the patterns and the privilege SELECT")];
         }
 
-        return Check(session, settings, grants, tables);
+        return Check(session, settings, grants, tables, [.. tables.Select(table => table.Schema).Distinct()]);
     }
 
-    public static IEnumerable<Finding> Check(MySqlSession session, CaptureSettings settings, GrantChecks grants, List<TableName> tables)
+    public static IEnumerable<Finding> Check(
+        MySqlSession session, CaptureSettings settings, GrantChecks grants, List<TableName> tables, string[] databases)
     {
-        string[] databases = [.. tables.Select(table => table.Schema).Distinct()];
         Finding[] findings =
         [
             .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
-            .. tables.SelectMany(table => Catalog.Describe(session, table) switch
+            .. tables.SelectMany(table => (Catalog.Describe(session, table) switch
             {
                 { IsReadable: true } definition => Check(session, definition, settings.Tables),
 
                 // The table may have been dropped since it was listed.
                 null when !Catalog.ListTables(session, settings.Tables).Contains(table) => [],
                 _ => [grants.CreateFinding(settings.TakesSnapshots, "SELECT", Catalog.Quote(table))],
-            }),
+            }).Select(finding => finding with { Table = table })),
         ];
 
         // A filter hides changes without any sign, so not even a capture that has run before may continue.

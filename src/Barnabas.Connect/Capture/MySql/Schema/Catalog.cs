@@ -15,8 +15,10 @@ internal static class Catalog
     public static string Quote(TableName table) => $"{SqlText.QuoteName(table.Schema)}.{SqlText.QuoteName(table.Name)}";
 
     /// <summary>Returns true if the filter selects the table and the table is not the server's own.</summary>
-    public static bool IsCaptured(TableFilter filter, TableName table) =>
-        table.Schema is not ("mysql" or "sys" or "information_schema" or "performance_schema") && filter.Includes(table);
+    public static bool IsCaptured(TableFilter filter, TableName table) => !IsSystemTable(table) && filter.Includes(table);
+
+    /// <summary>Returns true if the DDL of a table is published although its rows are not.</summary>
+    public static bool IsWorkingTable(TableFilter filter, TableName table) => !IsSystemTable(table) && filter.OmitsWorkingTable(table);
 
     /// <summary>Returns the captured tables that the user can see, ordered by name.</summary>
     public static List<TableName> ListTables(MySqlSession session, TableFilter filter) =>
@@ -45,7 +47,7 @@ internal static class Catalog
             "SELECT table_schema, table_name, column_name FROM information_schema.columns "
             + $"WHERE table_schema IN ({string.Join(", ", databases)})")
             .ToLookup(row => new TableName(row[0]!, row[1]!), row => row[2]!);
-        return objects.ConvertAll(item => item with { Columns = [.. columns[item.Name]] });
+        return objects.ConvertAll(item => item.WithColumns([.. columns[item.Name]], filter));
     }
 
     /// <summary>Returns the server's estimate of a table's rows, or null.</summary>
@@ -88,6 +90,8 @@ internal static class Catalog
             return null;
         }
     }
+
+    private static bool IsSystemTable(TableName table) => table.Schema is "mysql" or "sys" or "information_schema" or "performance_schema";
 
     // The server lists the primary key first. Without one, the first index is the unique index that takes its place.
     private static KeyPart[] ReadKey(MySqlSession session, TableName table, ColumnDefinition[] columns)

@@ -56,6 +56,8 @@ internal sealed class SnapshotReader : ISnapshotReader
         return _session.HasPacket ? new ValueTask<bool>(MoveNext()) : new ValueTask<bool>(WaitForRowAsync(cancellationToken));
     }
 
+    public bool TryPrefetch() => _session.HasPacket;
+
     public string GetKey() => _range.Format(_result);
 
     public ValueTask DisposeAsync()

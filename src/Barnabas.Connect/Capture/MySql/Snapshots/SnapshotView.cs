@@ -1,4 +1,3 @@
-using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.MySql.Binlog;
 using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Wire;
@@ -18,17 +17,17 @@ internal sealed class SnapshotView : ISnapshotView
 
     private readonly ServerConnector _connector;
     private readonly MySqlSession _session;
-    private readonly TableFilter _filter;
+    private readonly KnownColumns _columns;
     private readonly List<TableName> _tables;
     private readonly long _timestampUs = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
     private readonly string? _file;
     private readonly long _filePosition;
 
     private SnapshotView(
-        ServerConnector connector, MySqlSession session, TableFilter filter, IReadOnlyList<TableName> tables,
+        ServerConnector connector, MySqlSession session, KnownColumns columns, IReadOnlyList<TableName> tables,
         CancellationToken cancellationToken)
     {
-        (_connector, _session, _filter) = (connector, session, filter);
+        (_connector, _session, _columns) = (connector, session, columns);
         session.Execute(ShortLockWait);
         session.Execute("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
         string? position = null;
@@ -74,21 +73,21 @@ internal sealed class SnapshotView : ISnapshotView
 
     public SourcePosition Position { get; }
 
-    /// <summary>Opens a view, or returns null if a table is busy. Blocks.</summary>
+    /// <summary>Opens a view, or returns null if a table is busy or has just become unreadable. Blocks.</summary>
     public static SnapshotView? TryOpen(
-        ServerConnector connector, TableFilter filter, IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
+        ServerConnector connector, KnownColumns columns, IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
     {
         var session = connector.Open(cancellationToken);
         try
         {
-            return new SnapshotView(connector, session, filter, tables, cancellationToken);
+            return new SnapshotView(connector, session, columns, tables, cancellationToken);
         }
         catch (Exception error)
         {
             session.Dispose();
-            if (error is MySqlServerException server && (Catalog.IsMissing(server)
+            if (error is MySqlServerException server && (Catalog.IsMissing(server) || Catalog.IsDenied(server)
                 || server.Code is ErrorCodes.LockWaitTimeout or ErrorCodes.Deadlock or ErrorCodes.TableDefinitionChanged
-                    or ErrorCodes.WrongObjectKind))
+                    or ErrorCodes.WrongObjectKind or ErrorCodes.PrivilegeRequired))
             {
                 return null;
             }
@@ -100,13 +99,16 @@ internal sealed class SnapshotView : ISnapshotView
     public Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancellationToken) =>
         _connector.RunAsync<ISnapshotReader?>(_session, () =>
         {
-            if (!_tables.Contains(table) || Catalog.Describe(_session, table) is not { } definition)
+            if (!_tables.Contains(table))
             {
                 return null;
             }
 
+            // The lock keeps the table from being dropped. The next session reports the missing privilege.
+            var definition = Catalog.Describe(_session, table) ?? throw new IOException($"the user has lost its privileges on {table}");
+            _columns.Observe(table, [.. definition.Columns.Select(column => column.Name)]);
             var change = new Change { Kind = ChangeKind.Read, TimestampUs = _timestampUs, File = _file, FilePosition = _filePosition };
-            return new SnapshotReader(_connector, _session, definition, _filter, afterKey, change);
+            return new SnapshotReader(_connector, _session, definition, _columns.Filter, afterKey, change);
         }, cancellationToken);
 
     public ValueTask DisposeAsync()

@@ -59,6 +59,9 @@ internal sealed record Statement(StatementKind Kind, IReadOnlyList<TableName> Ta
     /// <summary>The columns of the first table that ALTER TABLE renames.</summary>
     public IReadOnlyList<(string From, string To)> RenamedColumns { get; init; } = [];
 
+    /// <summary>The columns of the first table that ALTER TABLE drops.</summary>
+    public IReadOnlyList<string> DroppedColumns { get; init; } = [];
+
     /// <summary>The objects other than tables that an ignored statement creates or drops, or null.</summary>
     public ObjectChange? Objects { get; init; }
 }

@@ -200,6 +200,7 @@ internal sealed class StatementParser
         var isRename = false;
         var isReorganization = false;
         List<(string From, string To)> columns = [];
+        List<string> dropped = [];
         while (!_tokens.IsAtEnd)
         {
             var token = _tokens.Take();
@@ -224,6 +225,16 @@ internal sealed class StatementParser
                 TakeTable();
                 replacesRows = true;
             }
+            else if (token.Is("DROP") && !_tokens.Current.IsAny(["PARTITION", "INDEX", "KEY", "PRIMARY", "FOREIGN", "CHECK", "CONSTRAINT"]))
+            {
+                // ALTER COLUMN … DROP DEFAULT drops no column.
+                if (!_tokens.TryTake("DEFAULT"))
+                {
+                    _tokens.TryTake("COLUMN");
+                    SkipIfExists();
+                    dropped.Add(ReadColumn());
+                }
+            }
             else if (token.Is("DROP") || token.Is("TRUNCATE") || token.Is("IMPORT"))
             {
                 replacesRows |= _tokens.Current.Is("PARTITION") || (token.Is("IMPORT") && _tokens.Current.Is("TABLESPACE"));
@@ -241,7 +252,10 @@ internal sealed class StatementParser
             }
         }
 
-        return Create(isRename ? StatementKind.RenameTable : StatementKind.AlterTable, replacesRows) with { RenamedColumns = columns };
+        return Create(isRename ? StatementKind.RenameTable : StatementKind.AlterTable, replacesRows) with
+        {
+            RenamedColumns = columns, DroppedColumns = dropped,
+        };
     }
 
     private Statement ParseDrop()

@@ -8,15 +8,20 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 /// Derives the former names of tables and columns from DDL, so that no schema change ends an exclusion. It also follows tables that are
 /// not captured, because migration tools alter a copy and then give it the table's name. Owned by the stream's thread.
 /// </summary>
-internal sealed class NameFollower(StreamContext context, IChangeSink sink)
+internal sealed class NameFollower(StreamContext context)
 {
-    private readonly FormerNames _names = context.FormerNames;
+    private readonly FormerNames _names = context.Columns.FormerNames;
 
     public void Apply(Statement statement)
     {
         if (context.Filter.ExcludedColumns.Count == 0 || statement.Tables is not [var first, ..])
         {
             return;
+        }
+
+        foreach (var column in statement.DroppedColumns)
+        {
+            _names.RenameColumn(first, column, FormerNames.Dropped);
         }
 
         foreach (var (from, to) in statement.RenamedColumns)
@@ -37,6 +42,7 @@ internal sealed class NameFollower(StreamContext context, IChangeSink sink)
                 foreach (var pair in statement.Tables.Chunk(2))
                 {
                     _names.Inherit(pair[1], pair[0]);
+                    context.Columns.Rename(pair[0], pair[1]);
                     Vacate(pair[0]);
                 }
 
@@ -45,8 +51,6 @@ internal sealed class NameFollower(StreamContext context, IChangeSink sink)
                 statement.Tables.ToList().ForEach(Vacate);
                 break;
         }
-
-        _names.Store(sink);
     }
 
     // A captured name keeps its exclusions, because the next table with that name may be a copy that the stream cannot recognize.

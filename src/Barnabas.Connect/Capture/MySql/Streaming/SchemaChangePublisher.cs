@@ -13,7 +13,7 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
     {
         change.MayHaveExisted = statement.MayHaveExisted;
         (change.Before, change.After, change.Sql, change.Thread, change.RowIndex) = (null, null, query.Sql, query.ThreadId, 0);
-        var captured = statement.Tables.Where(context.IsCaptured).ToList();
+        var captured = statement.Tables.Where(context.PublishesDdl).ToList();
         switch (statement.Kind)
         {
             case StatementKind.Truncate:
@@ -41,22 +41,22 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
                     Remove(change, captured[0]);
                 }
 
-                layouts.MarkChanged(captured[0]);
+                MarkChanged(captured[0]);
                 Write(change, captured[0], DdlKind.CreateTable);
                 break;
             default:
                 foreach (var table in captured)
                 {
-                    layouts.MarkChanged(table);
+                    MarkChanged(table);
                     Write(change, table, statement.Kind switch
                     {
                         StatementKind.CreateIndex => DdlKind.CreateIndex,
                         StatementKind.DropIndex => DdlKind.DropIndex,
                         _ => DdlKind.AlterTable,
                     });
-                    if (statement.ReplacesRows)
+                    if (statement.ReplacesRows && context.IsCaptured(table))
                     {
-                        sink.RequestSnapshot(table);
+                        sink.RequestSnapshot(table, SnapshotCause.RowsChanged);
                     }
                 }
 
@@ -77,26 +77,40 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
             }
 
             origins[to] = origin;
-            if (context.IsCaptured(from) || context.IsCaptured(to))
+            if (context.PublishesDdl(from) || context.PublishesDdl(to))
             {
-                Write(change, context.IsCaptured(to) ? to : from, DdlKind.RenameTable);
+                Write(change, context.PublishesDdl(to) ? to : from, DdlKind.RenameTable);
             }
         }
 
-        vacated.FindAll(table => context.IsCaptured(table) && !origins.ContainsKey(table)).ForEach(table => Remove(change, table));
+        vacated.FindAll(table => !origins.ContainsKey(table)).ForEach(table => Remove(change, table));
         foreach (var (table, origin) in origins.Where(entry => context.IsCaptured(entry.Key)))
         {
             layouts.MarkChanged(table);
             if (table != origin)
             {
-                sink.RequestSnapshot(table);
+                var lacksRows = context.PublishesDdl(origin) && !context.IsCaptured(origin);
+                sink.RequestSnapshot(table, lacksRows ? SnapshotCause.WorkingTableDelivered : SnapshotCause.TableReplaced);
             }
+        }
+    }
+
+    private void MarkChanged(TableName table)
+    {
+        if (context.IsCaptured(table))
+        {
+            layouts.MarkChanged(table);
         }
     }
 
     // A later table with this name shares the topic, so the topic must show that the old rows are gone.
     private void Remove(Change change, TableName table)
     {
+        if (!context.IsCaptured(table))
+        {
+            return;
+        }
+
         layouts.Forget(table);
         var sql = change.Sql;
         (change.Sql, change.IsImpliedByDdl) = (null, true);

@@ -27,8 +27,8 @@ internal sealed class StreamContext(
 
     public required uint ServerId { get; init; }
 
-    /// <summary>The names that <see cref="Filter"/> follows.</summary>
-    public required FormerNames FormerNames { get; init; }
+    /// <summary>The columns and the names that <see cref="Filter"/> follows.</summary>
+    public required KnownColumns Columns { get; init; }
 
     public required ChangedTables ChangedTables { get; init; }
 
@@ -36,6 +36,9 @@ internal sealed class StreamContext(
     public IReadOnlyList<CatalogObject> InitialObjects { get; } = Catalog.ListObjects(session);
 
     public bool IsCaptured(TableName table) => Catalog.IsCaptured(Filter, table);
+
+    /// <summary>Returns true if a table's DDL is published. Canal's consumers need that of working tables to apply a swap.</summary>
+    public bool PublishesDdl(TableName table) => IsCaptured(table) || Catalog.IsWorkingTable(Filter, table);
 
     /// <summary>Returns the meaning of a statement, with the tables in the spelling that table maps have.</summary>
     public Statement Parse(QueryEvent query)

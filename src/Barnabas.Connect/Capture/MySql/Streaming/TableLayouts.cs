@@ -86,6 +86,7 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
                 : [.. current?.Columns ?? [], .. candidates];
         }
 
+        context.Columns.Observe(name, [.. logged.Select(column => column.Name).Where(column => !IsHiddenHash(column))]);
         var byName = candidates.ToLookup(definition => definition.Name);
         var (columns, used) = (new List<Column>(), new List<ColumnDefinition>());
         foreach (var column in logged)
@@ -95,8 +96,7 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
             {
                 used.Add(definition);
             }
-            else if (context.IsMariaDb && column.Name.StartsWith("DB_ROW_HASH_", StringComparison.Ordinal)
-                && column.Type == FieldType.BigInt)
+            else if (IsHiddenHash(column.Name) && column.Type == FieldType.BigInt)
             {
                 // MariaDB appends these hidden columns for unique indexes on long values.
                 break;
@@ -109,7 +109,7 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
             columns.Add(
                 (definition?.TryRefine(column) ?? column.ToColumn()) with
                 {
-                    IsExcluded = context.Filter.ExcludesColumn(name, column.Name),
+                    IsExcluded = context.Columns.Excludes(name, column.Name),
                 });
         }
 
@@ -120,6 +120,8 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
 
         return new RowLayout(logged, new Table(name, [.. columns], BinlogColumn.GetKey(logged)));
     }
+
+    private bool IsHiddenHash(string column) => context.IsMariaDb && column.StartsWith("DB_ROW_HASH_", StringComparison.Ordinal);
 
     private void Store(StoredDetails details)
     {

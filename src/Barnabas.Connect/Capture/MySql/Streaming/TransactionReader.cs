@@ -21,6 +21,7 @@ internal sealed class TransactionReader : IDisposable
     private readonly PreparedTransactions _prepared;
     private readonly OtherObjects _objects;
     private readonly NameFollower _names;
+    private readonly Action<string, byte[]?> _setState;
     private readonly EventSpool _spool = new();
     private readonly Dictionary<string, long> _savepoints = new(StringComparer.OrdinalIgnoreCase);
     private GtidEvent _start;
@@ -36,7 +37,8 @@ internal sealed class TransactionReader : IDisposable
         (_tables, _layouts) = (new MappedTables(context), new TableLayouts(context, checkpoint.State, sink));
         _layouts.AddInitialTables();
         _objects = new OtherObjects(context, _layouts, checkpoint.State, sink);
-        _names = new NameFollower(context, sink);
+        _names = new NameFollower(context);
+        _setState = sink.SetState;
         _publisher = new TransactionPublisher(context, _tables, _layouts, sink, cancellationToken);
         _prepared = new PreparedTransactions(checkpoint.State, sink);
     }
@@ -56,6 +58,7 @@ internal sealed class TransactionReader : IDisposable
         switch (next.Kind)
         {
             case BinlogEventKind.Heartbeat when !_isOpen:
+                _context.Columns.Store(_setState);
                 _sink.HeartbeatAsync(Position).Wait();
                 break;
             case BinlogEventKind.Gtid:
@@ -166,7 +169,8 @@ internal sealed class TransactionReader : IDisposable
     }
 
     private bool IsCaptured(Statement statement) => statement.Tables.Any(
-        table => _context.IsCaptured(table) || (table.Name == "" && _layouts.GetTables(table.Schema).Count > 0));
+        table => (statement.Kind == StatementKind.Truncate ? _context.IsCaptured(table) : _context.PublishesDdl(table))
+            || (table.Name == "" && _layouts.GetTables(table.Schema).Count > 0));
 
     private void AddSavepoint(string name)
     {
@@ -226,7 +230,8 @@ internal sealed class TransactionReader : IDisposable
         {
             _sink.Warn($"XA transaction {xid}, which commits at {_start.Gtid}, was prepared before the capture's first position. "
                 + "Its rows are not in the stream, so every table needs a new snapshot.");
-            _context.Query(session => Catalog.ListTables(session, _context.Filter)).ForEach(_sink.RequestSnapshot);
+            _context.Query(session => Catalog.ListTables(session, _context.Filter))
+                .ForEach(table => _sink.RequestSnapshot(table, SnapshotCause.RowsChanged));
         }
 
         Commit(position);
@@ -239,6 +244,7 @@ internal sealed class TransactionReader : IDisposable
         if (_spool.Length == 0)
         {
             Position = position;
+            _context.Columns.Store(_setState);
             _sink.HeartbeatAsync(position).Wait();
             return;
         }
@@ -246,6 +252,7 @@ internal sealed class TransactionReader : IDisposable
         _publisher.Publish(_start, _spool, _file!, filePosition);
         _spool.Clear();
         Position = position;
+        _context.Columns.Store(_setState);
         _sink.CommitAsync(position).Wait();
     }
 }

@@ -55,9 +55,9 @@ internal sealed class SnapshotLedger
     }
 
     /// <summary>Schedules a snapshot that replaces a table's rows. Returns false if <c>snapshot</c> forbids that.</summary>
-    public bool TryRepeat(TableName name)
+    public bool TryRepeat(TableName name, bool isNewTable = false)
     {
-        var isUnread = _tables.GetValueOrDefault(name) is null or { Stage: TableStage.Pending };
+        var isUnread = isNewTable || _tables.GetValueOrDefault(name) is null or { Stage: TableStage.Pending };
         var isAllowed = _mode == SnapshotMode.Initial || (_mode == SnapshotMode.Once && isUnread);
         if (isAllowed)
         {
@@ -108,9 +108,12 @@ internal sealed class SnapshotLedger
         }
     }
 
-    public void RemoveUnlisted(IReadOnlyList<TableName> listed)
+    /// <summary>Removes the tables that are not listed. A pending one may only be unreadable, so its snapshot decides that.</summary>
+    public void RemoveUnlisted(IReadOnlyList<TableName> listed, TableFilter filter)
     {
-        var known = _tables.Values.Where(table => table.Stage != TableStage.Gone).Select(table => table.Name);
+        var known = _tables.Values
+            .Where(table => table.Stage == TableStage.Done || (table.Stage == TableStage.Pending && !filter.Includes(table.Name)))
+            .Select(table => table.Name);
         foreach (var name in known.Except(listed).ToList())
         {
             SetStage(name, TableStage.Gone);
@@ -121,7 +124,12 @@ internal sealed class SnapshotLedger
     public void ObserveStatement(Change change)
     {
         var table = _tables.GetValueOrDefault(change.Table.Name);
-        if (change.Kind == ChangeKind.Truncate && table is { Stage: TableStage.Done, KeyDefinition: not null })
+        if (change.IsImpliedByDdl && table is { Stage: TableStage.Pending })
+        {
+            // A user without privileges on the table cannot see in the catalog that it is gone.
+            SetStage(table.Name, TableStage.Gone);
+        }
+        else if (change.Kind == ChangeKind.Truncate && table is { Stage: TableStage.Done, KeyDefinition: not null })
         {
             // An empty table may continue with any key.
             Set(table with { KeyDefinition = null });

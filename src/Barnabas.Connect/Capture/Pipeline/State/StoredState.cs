@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Capture.Pipeline.State;
@@ -23,6 +24,13 @@ internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
             $"The state topic has format {checkpoint.Version}, but this program reads format {StoredCheckpoint.CurrentVersion}. "
             + "Run the version of Barnabas that wrote the state.");
     }
+
+    /// <summary>Returns the checkpoint in the form of its source, or null before the first start.</summary>
+    public SourceCheckpoint? ReadSourceCheckpoint(ISource source) => ReadCheckpoint() is not { } stored ? null
+        : new SourceCheckpoint(stored.Identity, source.ParsePosition(stored.Position, stored.Fingerprint), ReadSourceState())
+        {
+            SplitTransactions = [.. stored.Split?.Keys.AsEnumerable() ?? []],
+        };
 
     public bool HasCheckpoint => entries.ContainsKey(StateRecords.CheckpointKey);
 

@@ -1,24 +1,26 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.PostgreSql.Streaming;
+using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 
 /// <summary>What determines the tables, columns and keys of a capture. Immutable.</summary>
-/// <param name="Filter">The settings that select tables and exclude columns.</param>
+/// <param name="Names">Receives each table that is read from the catalog, before the filter is applied to its columns.</param>
 /// <param name="Publication">The name of the publication.</param>
 /// <param name="PrefersPrimaryKey">
 /// False for a capture whose records have the index of the replica identity as their key, even if that index contains the primary key.
 /// </param>
-internal sealed record CatalogScope(TableFilter Filter, string Publication, bool PrefersPrimaryKey)
+internal sealed record CatalogScope(KnownNames Names, string Publication, bool PrefersPrimaryKey)
 {
     private const string PrimaryKeysKey = "primary-keys";
 
-    /// <summary>Receives each table that is read from the catalog, before the filter is applied to its columns.</summary>
-    public KnownNames? Names { get; init; }
+    /// <summary>The settings that select tables and exclude columns.</summary>
+    public TableFilter Filter => Names.Filter;
 
     /// <summary>Returns the scope for a stored state, or for a new capture if the state is null.</summary>
-    public static CatalogScope Create(CaptureSettings settings, ObjectNames names, IReadOnlyDictionary<string, byte[]>? state) =>
-        new(settings.Tables, names.Publication, state?.ContainsKey(PrimaryKeysKey) ?? true);
+    public static CatalogScope Create(
+        CaptureSettings settings, ObjectNames names, IReadOnlyDictionary<string, byte[]>? state, WarningLog? warnings = null) =>
+        new(new KnownNames(settings.Tables, state, warnings ?? new()), names.Publication, state?.ContainsKey(PrimaryKeysKey) ?? true);
 
     /// <summary>Returns the entries of the state from which <see cref="Create"/> restores this scope.</summary>
     public IEnumerable<KeyValuePair<string, byte[]>> CreateEntries() => PrefersPrimaryKey ? [new(PrimaryKeysKey, [1])] : [];

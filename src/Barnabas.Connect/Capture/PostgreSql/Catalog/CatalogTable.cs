@@ -24,7 +24,11 @@ internal sealed record KeyColumn(string Name, string Type, string OperatorSchema
 /// <param name="CanSelect">True if the capture's user may read the column.</param>
 /// <param name="IsPublished">True if the publication sends the column.</param>
 /// <param name="FiltersRows">True if the publication's row filter reads the column.</param>
-internal sealed record CatalogColumn(int Number, string Name, bool CanSelect, bool IsPublished, bool FiltersRows);
+internal sealed record CatalogColumn(int Number, string Name, bool CanSelect, bool IsPublished, bool FiltersRows)
+{
+    /// <summary>False only if the column is as it was created with its table, and that table has kept its name, schema and owner.</summary>
+    public bool IsAltered { get; init; }
+}
 
 /// <summary>A partition that stores rows.</summary>
 /// <param name="Name">The partition.</param>
@@ -41,9 +45,12 @@ internal sealed record Partition(TableName Name, ReplicaIdentity Identity, bool 
     public bool MayBeAttached { get; init; }
 }
 
-/// <summary>What the system catalogs say about a table that is not a partition. Immutable.</summary>
+/// <summary>What the system catalogs say about a table. Immutable.</summary>
 internal sealed record CatalogTable(uint Oid, TableName Name, ReplicaIdentity Identity)
 {
+    /// <summary>True for a partition, which only the stream reads from the catalog.</summary>
+    public bool IsPartition { get; init; }
+
     public bool IsPartitioned { get; init; }
 
     public bool IsLogged { get; init; }

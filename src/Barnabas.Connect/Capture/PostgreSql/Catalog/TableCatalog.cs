@@ -33,7 +33,13 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't' AND c.oid >= 16384
             """, cancellationToken);
-        uint[] oids = [.. names.Where(row => isWanted(new TableName(row[1], row[2]))).Select(row => ParseOid(row[0]))];
+        uint[] oids =
+        [
+            .. from row in names
+               let table = (Oid: ParseOid(row[0]), Name: new TableName(row[1], row[2]))
+               where isWanted(table.Name) || scope.Names.IsMentioned(table.Oid, table.Name)
+               select table.Oid,
+        ];
         return (await ReadAsync(oids, cancellationToken)).FindAll(table => isWanted(table.Name));
     }
 
@@ -57,18 +63,28 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             return new CatalogObject(name, row[2] == "t" ? ObjectKind.Partition : kind)
             {
                 Parent = row[5] == "" ? null : new TableName(row[4], row[5]),
-                Columns = [.. selected.GetValueOrDefault(name)?.Columns.Select(column => column.Name) ?? []],
-            };
+            }.WithColumns([.. selected.GetValueOrDefault(name)?.Columns.Select(column => column.Name) ?? []], scope.Filter);
         });
     }
 
-    /// <summary>Returns the names of a table's key columns, or null if the table has been dropped.</summary>
-    public async Task<string[]?> FindKeyAsync(uint oid, CancellationToken cancellationToken) =>
-        await ReadAsync([oid], cancellationToken) is [var table] ? [.. table.Key.Select(column => column.Name)] : null;
+    /// <summary>Returns a table, or null if it has been dropped.</summary>
+    public async Task<CatalogTable?> FindAsync(uint oid, CancellationToken cancellationToken) =>
+        await ReadAsync([oid], cancellationToken) is [var table] ? table : null;
+
+    /// <summary>Verifies that the exclusions can be followed to a table, unless its definition prevents its capture.</summary>
+    /// <exception cref="ConnectException">The table may have excluded values under another name.</exception>
+    public void VerifyExclusions(CatalogTable table)
+    {
+        if (!TableRules.CheckDefinition(table, connection.Version).Any())
+        {
+            scope.Names.Verify(table);
+        }
+    }
 
     /// <summary>Returns the columns that pgoutput sends for a table.</summary>
     public async Task<TableLayout> DescribeAsync(CatalogTable table, TypeCatalog types, CancellationToken cancellationToken)
     {
+        VerifyExclusions(table);
         List<string[]> rows = await connection.QueryAsync(
             $"""
             SELECT attname, atttypid, atttypmod FROM pg_attribute
@@ -130,24 +146,48 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
     private string GetMemberSql(string field, string type) => connection.Version.Major < 15 ? $"NULL::{type}"
         : $"(SELECT {field} FROM pg_publication_rel WHERE prrelid = attrelid AND prpubid = {_publication})::{type}";
 
+    // A table's row type and its system columns are created together with its columns, and the row type is renamed with the table.
     private async Task<ILookup<string, CatalogColumn>> ReadColumnsAsync(IEnumerable<uint> oids, CancellationToken cancellationToken) =>
         (await connection.QueryAsync(
             $"""
             SELECT attrelid, attnum, attname, has_column_privilege(attrelid, attnum, 'SELECT'), {IsPublishedSql},
-                strpos({GetMemberSql("prqual::text", "text")}, ':varattno ' || attnum || ' ') > 0
-            FROM pg_attribute WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
+                strpos({GetMemberSql("prqual::text", "text")}, ':varattno ' || attnum || ' ') > 0,
+                NOT EXISTS (SELECT FROM pg_attribute s JOIN pg_class c ON c.oid = s.attrelid JOIN pg_type t ON t.oid = c.reltype
+                    WHERE s.attrelid = a.attrelid AND s.attnum = -1
+                        AND s.xmin = a.xmin AND s.cmin = a.cmin AND s.xmin = t.xmin AND s.cmin = t.cmin)
+            FROM pg_attribute a WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
             """, cancellationToken)).ToLookup(
             row => row[0],
-            row => new CatalogColumn(int.Parse(row[1], provider: null), row[2], row[3] == "t", row[4] == "t", row[5] == "t"));
+            row => new CatalogColumn(int.Parse(row[1], provider: null), row[2], row[3] == "t", row[4] == "t", row[5] == "t")
+            {
+                IsAltered = row[6] == "t",
+            });
 
-    private async Task<ILookup<string, TableName>> ReadAncestorsAsync(IEnumerable<uint> oids, CancellationToken cancellationToken) =>
+    private async Task<ILookup<string, (uint Oid, TableName Name)>> ReadAncestorsAsync(
+        IEnumerable<uint> oids, CancellationToken cancellationToken) =>
         (await connection.QueryAsync(
             $"""
             WITH RECURSIVE ancestors (child, oid) AS (
                 SELECT inhrelid, inhparent FROM pg_inherits WHERE inhrelid = ANY ({SqlText.OidArray(oids)})
                 UNION SELECT child, inhparent FROM ancestors JOIN pg_inherits ON inhrelid = ancestors.oid)
-            SELECT child, n.nspname, c.relname FROM ancestors JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
-            """, cancellationToken)).ToLookup(row => row[0], row => new TableName(row[1], row[2]));
+            SELECT child, n.nspname, c.relname, c.oid
+            FROM ancestors JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
+            """, cancellationToken)).ToLookup(row => row[0], row => (ParseOid(row[3]), new TableName(row[1], row[2])));
+
+    private async Task ObserveAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
+    {
+        // A table may precede the one from which it inherits a renamed column.
+        tables.ForEach(scope.Names.Observe);
+        tables.ForEach(scope.Names.Observe);
+        foreach (CatalogTable table in tables)
+        {
+            if (scope.Names.FindUnnumbered(table) is { Count: > 0 } partitions)
+            {
+                ILookup<string, CatalogColumn> columns = await ReadColumnsAsync(partitions, cancellationToken);
+                partitions.ForEach(oid => scope.Names.ObservePartition(oid, table.Name, columns[$"{oid}"]));
+            }
+        }
+    }
 
     private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancellationToken)
     {
@@ -161,7 +201,8 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                 EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped),
                 coalesce(
                     (SELECT oid FROM pg_publication WHERE puballtables AND oid = {_publication}), {bySchema},
-                    (SELECT oid FROM pg_publication_rel WHERE prrelid = c.oid AND prpubid = {_publication}))
+                    (SELECT oid FROM pg_publication_rel WHERE prrelid = c.oid AND prpubid = {_publication})),
+                c.relispartition
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ({oids}) ORDER BY 2, 3
             """, cancellationToken);
         ILookup<string, string[]> keys = (await connection.QueryAsync(
@@ -181,7 +222,15 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
         bool hasExclusions = scope.Filter.ExcludedColumns.Count > 0;
         ILookup<string, CatalogColumn> columns = await ReadColumnsAsync(
             tables.Where(row => hasExclusions || row[8] != "t").Select(row => ParseOid(row[0])), cancellationToken);
-        ILookup<string, TableName> ancestors = await ReadAncestorsAsync(hasExclusions ? wanted : [], cancellationToken);
+        ILookup<string, (uint Oid, TableName Name)> ancestors = await ReadAncestorsAsync(hasExclusions ? wanted : [], cancellationToken);
+
+        // The former names of an ancestor apply even if it is not selected. A listing has read the table of a partition.
+        uint[] unread =
+            [.. tables.Where(row => row[12] != "t").SelectMany(row => ancestors[row[0]]).Select(item => item.Oid).Except(wanted)];
+        if (unread.Length > 0)
+        {
+            await ReadAsync(unread, cancellationToken);
+        }
 
         // ATTACH PARTITION updates the catalog row of each user column. A column that is as old as the system columns rules it out.
         ILookup<string, Partition> partitions = (await connection.QueryAsync(
@@ -215,10 +264,11 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             PrimaryKey = GetKey(row[0], 5),
             IdentityKey = GetKey(row[0], 6),
             Columns = [.. columns[row[0]]],
-            Ancestors = [.. ancestors[row[0]]],
+            Ancestors = [.. ancestors[row[0]].Select(ancestor => ancestor.Name)],
+            IsPartition = row[12] == "t",
             Partitions = [.. partitions[row[0]]],
         });
-        result.ForEach(table => scope.Names?.Observe(table));
+        await ObserveAsync(hasExclusions ? result : [], cancellationToken);
         return result.ConvertAll(
             table => table with { Key = scope.PrefersPrimaryKey && table.LogsPrimaryKey ? table.PrimaryKey : table.IdentityKey });
     }

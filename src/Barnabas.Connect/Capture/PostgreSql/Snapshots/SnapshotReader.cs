@@ -10,11 +10,14 @@ namespace Barnabas.Connect.Capture.PostgreSql.Snapshots;
 /// <summary>Parses the text format of COPY: one line for each row, with tabs between escaped values. Owned by the pipeline.</summary>
 internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout layout, KeyOrder order) : ISnapshotReader
 {
-    private readonly MessageBuffer _line = new();
     private readonly MessageBuffer _value = new();
     private readonly Range[] _fields = new Range[layout.Table.Columns.Length];
     private readonly Row _row = new();
+    private MessageBuffer _line = new();
+    private MessageBuffer _nextLine = new();
+    private Task? _nextRead;
     private int _length;
+    private int _nextLength;
 
     public required Change Current { get; init; }
 
@@ -23,14 +26,22 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
     public async ValueTask<bool> MoveNextAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        Task read = ReadLineAsync();
+        Task read = _nextRead ?? ReadLineAsync();
         await (read.IsCompletedSuccessfully ? read : guard.RunAsync(read, isConnecting: false, cancellationToken));
+        _value.Trim(_length);
+        (_line, _nextLine, _length, _nextLength, _nextRead) = (_nextLine, _line, _nextLength, _length, null);
         if (_length > 0)
         {
             ParseLine();
         }
 
         return _length > 0;
+    }
+
+    public bool TryPrefetch()
+    {
+        guard.Track(_nextRead ??= ReadLineAsync());
+        return _nextRead.IsCompleted;
     }
 
     public string GetKey() => order.Encode(layout.Table.Key.Select(ordinal => Encoding.UTF8.GetString(Unescape(_fields[ordinal]))));
@@ -41,21 +52,20 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
     /// <summary>The server sends each row as one message, and a read never continues into the next message.</summary>
     private async Task ReadLineAsync()
     {
-        _line.Trim(_length);
-        _value.Trim(_length);
-        _length = 0;
+        _nextLine.Trim(_nextLength);
+        _nextLength = 0;
         do
         {
-            int count = await rows.ReadAsync(_line.GetFree(_length), guard.Token);
+            int count = await rows.ReadAsync(_nextLine.GetFree(_nextLength), guard.Token);
             if (count == 0)
             {
                 await rows.DisposeAsync();
                 return;
             }
 
-            _length += count;
+            _nextLength += count;
         }
-        while (_line.Bytes[_length - 1] != '\n');
+        while (_nextLine.Bytes[_nextLength - 1] != '\n');
     }
 
     private void ParseLine()

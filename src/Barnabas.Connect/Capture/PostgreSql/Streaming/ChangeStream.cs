@@ -18,6 +18,7 @@ internal sealed class ChangeStream(
     private readonly Change _change = new();
     private readonly Row _before = new();
     private readonly Row _after = new();
+    private readonly Action<string, byte[]?> _setState = sink.SetState;
     private LsnPosition _position = start;
     private LastCommit _commit = start.Last!;
     private bool _isInTransaction;
@@ -77,7 +78,7 @@ internal sealed class ChangeStream(
                 _position = new LsnPosition(reader.ReadUInt64(), _commit);
                 _change.LastCommitLsn = _position.Value;
                 _isInTransaction = false;
-                names.Store(sink);
+                names.Store(_setState);
                 return sink.CommitAsync(_position);
             case 'R':
                 return DescribeAsync(relations.ReadRelationAsync(reader, cancellationToken));
@@ -97,7 +98,7 @@ internal sealed class ChangeStream(
     {
         known.Reconcile(sink);
         partitions.Apply(sink);
-        names.Store(sink);
+        names.Store(_setState);
         _position = lsn > _position.Value ? new LsnPosition(lsn, _position.Last) : _position;
         return sink.HeartbeatAsync(_position);
     }

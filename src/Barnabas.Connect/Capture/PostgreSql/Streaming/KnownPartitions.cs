@@ -43,7 +43,7 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
             if (problem is not null)
             {
                 actions.Add(sink => sink.Warn($"{problem}, which PostgreSQL does not publish. The table needs a new snapshot."));
-                actions.Add(sink => sink.RequestSnapshot(table.Name));
+                actions.Add(sink => sink.RequestSnapshot(table.Name, SnapshotCause.RowsChanged));
             }
             else if (table.Partitions.FirstOrDefault(partition => IsRewritten(table, partition)) is { } rewritten)
             {

@@ -28,6 +28,12 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
 
     public static KeyValuePair<string, byte[]> CreateEntry(CatalogTable table) => new(GetKey(table.Name), Encode(GetFields(table)));
 
+    /// <summary>Returns the quoted name and the OID of each table of a state.</summary>
+    public static IEnumerable<(string Table, string Oid)> ReadOids(IReadOnlyDictionary<string, byte[]> state) =>
+        from entry in state
+        where entry.Key.StartsWith(Prefix, StringComparison.Ordinal)
+        select (entry.Key[Prefix.Length..], Encoding.UTF8.GetString(entry.Value).Split('\0')[0]);
+
     /// <summary>Passes the current tables to the next <see cref="Reconcile"/>.</summary>
     public void Report(List<CatalogTable> tables) => Volatile.Write(ref _reported, tables);
 
@@ -47,7 +53,7 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
             // The pipeline reads a new table anyway. Under snapshot=never, the request warns about the rows that precede its publication.
             if (stored is null ? !takesSnapshots : !stored.AsSpan(0, 2).SequenceEqual(fields.AsSpan(0, 2)))
             {
-                sink.RequestSnapshot(table.Name);
+                sink.RequestSnapshot(table.Name, stored?[0] == fields[0] ? SnapshotCause.RowsChanged : SnapshotCause.TableReplaced);
             }
 
             if (stored is { Length: > 2 } && !stored.AsSpan(2).SequenceEqual(fields.AsSpan(2)))

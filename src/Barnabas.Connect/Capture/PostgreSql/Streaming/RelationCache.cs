@@ -48,7 +48,13 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     private async Task<uint> AddAsync(
         uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancellationToken)
     {
-        _relations[oid] = scope.Filter.Includes(name) ? await CreateAsync(oid, name, identity, fields, cancellationToken) : null;
+        bool isSelected = scope.Filter.Includes(name);
+        if (!isSelected && scope.Filter.ExcludedColumns.Count > 0)
+        {
+            scope.Names.Observe(oid, name, [.. fields.Select(field => field.Name)], null);
+        }
+
+        _relations[oid] = isSelected ? await CreateAsync(oid, name, identity, fields, cancellationToken) : null;
         _baseTypes.Clear();
         return oid;
     }
@@ -66,10 +72,20 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
         // Reading the catalog also reveals renames, which matter only if columns are excluded.
         string[] marked = [.. fields.Where(field => field.IsIdentity).Select(field => field.Name)];
         bool isFull = identity == ReplicaIdentity.Full;
-        string[]? current = isFull || marked.Length > 1 || scope.Filter.ExcludedColumns.Count > 0
-            ? await _catalog.FindKeyAsync(oid, cancellationToken)
-            : null;
-        scope.Names?.Observe(oid, name, [.. fields.Select(field => field.Name)]);
+        bool hasExclusions = scope.Filter.ExcludedColumns.Count > 0;
+        CatalogTable? table = isFull || marked.Length > 1 || hasExclusions ? await _catalog.FindAsync(oid, cancellationToken) : null;
+        string[]? current = table?.Key.Select(column => column.Name).ToArray();
+        if (hasExclusions)
+        {
+            scope.Names.Observe(oid, name, [.. fields.Select(field => field.Name)], table);
+            if (table is not null && scope.Names.IsNew(table))
+            {
+                // The table from which this one derives may have changed since the last listing.
+                await _catalog.ListAsync(cancellationToken);
+                scope.Names.Observe(table);
+                scope.Names.Verify(table);
+            }
+        }
 
         // The message lacks the order of the key's columns, and may mark further columns. The catalog has the key, but may be ahead of the
         // stream, so a key is accepted only if it agrees with the message.
