@@ -52,6 +52,11 @@ public sealed class ExclusionTests
         Assert.Empty(await FindEntriesAsync(capture));
         await capture.StartAsync();
         await AssertHiddenAsync(capture, "clients");
+        await capture.StopAsync();
+
+        capture.Query("ALTER TABLE clients DROP COLUMN number");
+        await capture.ResetAsync("snapshot");
+        Assert.Contains("columns.exclude matches no column", await capture.FailAsync());
     }
 
     [Theory]

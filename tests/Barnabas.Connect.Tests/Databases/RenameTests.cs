@@ -11,6 +11,7 @@ public sealed class RenameTests
 
     [Theory]
     [InlineData(Engine.MySql, "ALTER TABLE users RENAME COLUMN card TO pan", "users.pan")]
+    [InlineData(Engine.MySql, "ALTER TABLE users RENAME COLUMN card TO pan, ADD card int", "users.pan")]
     [InlineData(Engine.MariaDb, "ALTER TABLE users RENAME COLUMN card TO pan, ADD card int", "users.pan")]
     [InlineData(Engine.MariaDb, $"RENAME TABLE users TO clients; CREATE TABLE users {Columns}", "clients.card")]
     public async Task Reset_that_would_skip_a_rename_fails_until_the_new_name_is_excluded(Engine engine, string sql, string column)
@@ -85,6 +86,28 @@ public sealed class RenameTests
         Assert.Matches("'public.users.card' of columns.exclude.*public.unseen.card", await capture.FailAsync());
 
         capture.Select(excludedColumns: "@.users.card,@.unseen.card");
+        await capture.StartAsync();
+        await AssertHiddenAsync(capture, "unseen");
+    }
+
+    [Theory]
+    [InlineData(@".*\.card", Columns)]
+    [InlineData(@"@.users.card,@\.unseen\.card", "(id int PRIMARY KEY, name text, card text, city text)")]
+    public async Task Column_that_is_renamed_before_the_first_listing_of_its_table_stops_the_capture(string entries, string columns)
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, Users);
+        capture.Select(excludedColumns: entries);
+        await capture.StartAsync();
+        await capture.StopAsync();
+        capture.Query($"""
+            CREATE TABLE unseen {columns}; INSERT INTO unseen VALUES (2, 'b', {Secret});
+            CREATE TABLE alike (id int PRIMARY KEY, name varchar(9), role varchar(9) DEFAULT ''); CREATE TABLE grown (id int PRIMARY KEY)
+            """);
+        capture.Query("ALTER TABLE unseen RENAME card TO pan; ALTER TABLE grown ADD name varchar(9), ADD age int");
+        Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains("now be in public.unseen.pan"));
+        Assert.Contains("now be in public.unseen.pan", await capture.FailAsync());
+
+        capture.Select(excludedColumns: $"{entries},@.unseen.pan");
         await capture.StartAsync();
         await AssertHiddenAsync(capture, "unseen");
     }

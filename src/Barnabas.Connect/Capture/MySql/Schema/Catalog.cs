@@ -45,7 +45,7 @@ internal static class Catalog
 
         var columns = session.Query(
             "SELECT table_schema, table_name, column_name FROM information_schema.columns "
-            + $"WHERE table_schema IN ({string.Join(", ", databases)})")
+            + $"WHERE table_schema IN ({string.Join(", ", databases)}) ORDER BY ordinal_position")
             .ToLookup(row => new TableName(row[0]!, row[1]!), row => row[2]!);
         return objects.ConvertAll(item => item.WithColumns([.. columns[item.Name]], filter));
     }

@@ -28,6 +28,12 @@ internal sealed record CatalogColumn(int Number, string Name, bool CanSelect, bo
 {
     /// <summary>False only if the column is as it was created with its table, and that table has kept its name, schema and owner.</summary>
     public bool IsAltered { get; init; }
+
+    /// <summary>True if the column was added or changed after the transaction that created its table.</summary>
+    public bool IsAlteredLater { get; init; }
+
+    /// <summary>The type, with its modifier.</summary>
+    public string Type { get; init; } = "";
 }
 
 /// <summary>A partition that stores rows.</summary>

@@ -154,13 +154,15 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                 strpos({GetMemberSql("prqual::text", "text")}, ':varattno ' || attnum || ' ') > 0,
                 NOT EXISTS (SELECT FROM pg_attribute s JOIN pg_class c ON c.oid = s.attrelid JOIN pg_type t ON t.oid = c.reltype
                     WHERE s.attrelid = a.attrelid AND s.attnum = -1
-                        AND s.xmin = a.xmin AND s.cmin = a.cmin AND s.xmin = t.xmin AND s.cmin = t.cmin)
+                        AND s.xmin = a.xmin AND s.cmin = a.cmin AND s.xmin = t.xmin AND s.cmin = t.cmin),
+                NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin),
+                format_type(atttypid, atttypmod)
             FROM pg_attribute a WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
             """, cancellationToken)).ToLookup(
             row => row[0],
             row => new CatalogColumn(int.Parse(row[1], provider: null), row[2], row[3] == "t", row[4] == "t", row[5] == "t")
             {
-                IsAltered = row[6] == "t",
+                IsAltered = row[6] == "t", IsAlteredLater = row[7] == "t", Type = row[8],
             });
 
     private async Task<ILookup<string, (uint Oid, TableName Name)>> ReadAncestorsAsync(

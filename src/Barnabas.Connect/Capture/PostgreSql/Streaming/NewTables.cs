@@ -8,7 +8,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
 /// <summary>
 /// Decides whether a table that appears under a name may be published. It may have replaced a table with an exclusion, or may have had an
-/// excluded name or parent between two listings. Owned by the lock of <see cref="KnownNames"/>.
+/// excluded name, column name or parent between two listings. Owned by the lock of <see cref="KnownNames"/>.
 /// </summary>
 internal sealed class NewTables
 {
@@ -44,10 +44,19 @@ internal sealed class NewTables
 
         foreach (CatalogColumn column in _oids.Contains($"{table.Oid}") ? [] : table.Columns.Where(column => column.IsAltered))
         {
-            if (_filter.FindEntry(table.Name, column.Name) is null && FindEntry(columns, column.Name) is { } entry)
+            if (_filter.FindEntry(table.Name, column.Name) is null
+                && (FindEntry(columns, column.Name) ?? FindDisplacedEntry(table, column)) is { } entry)
             {
                 throw UncertainExclusion.CreateError(entry, table.Name, [column.Name]);
             }
+        }
+
+        // An entry that was written for this table may have lost its column.
+        List<string> changed = [.. table.Columns.Where(column => column.IsAlteredLater).Select(column => column.Name)];
+        if (!_oids.Contains($"{table.Oid}") && changed.Count > 0 && changed.TrueForAll(name => _filter.FindEntry(table.Name, name) is null)
+            && _filter.ExcludedColumns.FirstOrDefault(entry => entry.Mentions(table.Name.Name) && IsUnused(entry)) is { } unused)
+        {
+            throw UncertainExclusion.CreateError(unused, table.Name, changed);
         }
 
         _accepted.Add((SqlText.Quote(table.Name), $"{table.Oid}"));
@@ -62,8 +71,26 @@ internal sealed class NewTables
         _origins.Values
             .Where(origin => origin.Columns.Any(other => other.Name == column) && origin.Columns.All(other => columns.Contains(other.Name)))
             .Select(origin => _filter.FindEntry(origin.Name, column)).FirstOrDefault(entry => entry is not null)
-        ?? _filter.ExcludedColumns.FirstOrDefault(entry => Names(entry, column) && !_origins.Values.Any(
-            origin => origin.Columns.Any(other => Matches(entry, origin.Name, other.Name))));
+        ?? _filter.ExcludedColumns.FirstOrDefault(entry => Names(entry, column) && IsUnused(entry));
+
+    /// <summary>
+    /// Returns the entry that excludes the column with the same position and type in another table. The new table must lack that name, and
+    /// have all published columns of the other table.
+    /// </summary>
+    private NamePattern? FindDisplacedEntry(CatalogTable table, CatalogColumn column)
+    {
+        bool Has(string name) => table.Columns.Any(other => other.Name == name);
+        return (
+            from origin in _origins.Values
+            where column.IsAlteredLater && origin.Columns.All(other => other.Name != column.Name
+                && (Has(other.Name) || _filter.FindEntry(origin.Name, other.Name) is not null))
+            from pair in origin.Columns.Zip(table.Columns)
+            where pair.Second == column && pair.First.Type == column.Type && !Has(pair.First.Name)
+            select _filter.FindEntry(origin.Name, pair.First.Name)).FirstOrDefault();
+    }
+
+    private bool IsUnused(NamePattern entry) =>
+        !_origins.Values.Any(origin => origin.Columns.Any(column => Matches(entry, origin.Name, column.Name)));
 
     private bool Matches(NamePattern entry, TableName table, string column) =>
         _filter.GetFormerNames(table, column).Prepend($"{table}.{column}").Any(entry.IsMatch);
