@@ -148,6 +148,9 @@ public sealed class PublicationTests
         Assert.Equal(rows.Select(row => $"Insert {row}"), stream.Run("INSERT INTO t VALUES (1, 1, 1), (2, 3, 4)"));
         Assert.Equal(rows.Select(row => $"Read {row}"), await stream.SnapshotAsync("t"));
         await stream.DisposeAsync();
+
+        // With another program's publication, only the state shows that the capture created the slot.
+        Assert.Empty(await database.Source.DeleteAsync(true, null, default));
         Assert.Equal(
             [$"replication slot {database.Slot}"],
             await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, stream.Checkpoint.State, default)));

@@ -134,17 +134,18 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task Row_level_security_prevents_a_snapshot_instead_of_hiding_rows()
+    public async Task Row_level_security_fails_a_snapshot_instead_of_hiding_rows()
     {
         using var database = new TestDatabase("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
         database.UseNewUser("REPLICATION");
         database.Query($"ALTER TABLE t OWNER TO {database.Name}; GRANT CREATE ON DATABASE {database.Name} TO {database.Name}");
         await using var stream = await database.StartAsync();
         database.Query("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
-
         TableName[] tables = [new("public", "t")];
 
-        Assert.Null(await stream.Session.OpenSnapshotAsync(tables, default));
+        var failure = await Assert.ThrowsAsync<ConnectException>(() => stream.Session.OpenSnapshotAsync(tables, default));
+
+        Assert.Contains("row-level security", failure.Message);
         Assert.Contains("row-level security", Assert.Single(await stream.Session.FindUnreadableAsync(tables, default)).Value.Problem);
     }
 

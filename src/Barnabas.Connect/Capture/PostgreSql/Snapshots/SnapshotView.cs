@@ -17,7 +17,7 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
 
     public SourcePosition Position => position;
 
-    /// <summary>Opens a view, or returns null if DDL or a revoked privilege interfered.</summary>
+    /// <summary>Opens a view, or returns null if DDL interfered.</summary>
     /// <param name="current">A connection outside any transaction.</param>
     /// <param name="scope">The capture's columns and keys.</param>
     /// <param name="wanted">The tables to lock against DDL.</param>
@@ -49,7 +49,7 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
             return view;
         }
         catch (ConnectException failure) when (CallGuard.HasState(
-            failure, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName, PostgresErrorCodes.InsufficientPrivilege))
+            failure, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName))
         {
             return null;
         }
