@@ -110,9 +110,20 @@ public sealed class SchemaChangeTests
         var texts = messages.ConvertAll(value => $"{value["type"]} {value["table"]}{value["data"]?.ToJsonString()}");
         Assert.Single(texts, "ERASE _users_del");
         Assert.Equal(
-            ["CREATE _users_gho", "ALTER _users_gho", "RENAME _users_del", "TRUNCATE users", """INSERT users[{"id":"1"}]"""],
+            ["CREATE _users_gho", "ALTER _users_gho", "RENAME _users_del", """INSERT users[{"id":"1"}]"""],
             texts.Where(text => !text.Contains("marker") && !text.StartsWith("ERASE")));
         Assert.Equal(2, capture.Instance.Status.Snapshot.TablesDone);
+        Assert.Contains("although snapshot is never", capture.Warnings);
+        await capture.StopAsync();
+
+        capture.Select(excludedTables: @".*\._.*_(gho|del)", excludedColumns: "@.users.card");
+        await capture.StartAsync();
+        await capture.SyncAsync("""
+            CREATE TABLE _users_gho LIKE users; INSERT INTO _users_gho SELECT * FROM users;
+            RENAME TABLE users TO _users_del, _users_gho TO users
+            """);
+        Assert.Contains("changed without row events, and snapshot is never", capture.Warnings);
+        Assert.Single(await capture.ReadAsync(), message => $"{message.Value!["type"]} {message.Value["table"]}" == "INSERT users");
     }
 
     [Fact]

@@ -236,9 +236,12 @@ internal sealed class CaptureSession : IChangeSink
         foreach (var (table, cause) in _stagedSnapshots)
         {
             // Canal's consumers have just executed the swap with an empty copy. Only a snapshot returns the rows that the capture omitted.
-            if (cause == SnapshotCause.WorkingTableDelivered && _activation.Settings.Format == CaptureFormat.Canal)
+            if (cause == SnapshotCause.WorkingTableDelivered
+                && _activation.Settings is { Format: CaptureFormat.Canal, Snapshot: SnapshotMode.Never })
             {
-                _tables.Set(StoredTable.Repeat(table));
+                Warn($"The capture reads {table} although snapshot is never, because an online schema change leaves consumers that "
+                    + "execute DDL an empty table. If no consumer executes DDL, add the working tables to tables.exclude.");
+                _tables.Refill(table);
                 _snapshots.Restart(table);
             }
             else

@@ -67,6 +67,15 @@ internal sealed class SnapshotLedger
         return isAllowed;
     }
 
+    /// <summary>Schedules a snapshot from the first row, and adds no truncation, which would erase the rows of an archive.</summary>
+    public void Refill(TableName name)
+    {
+        if (_tables.GetValueOrDefault(name) is not { TruncatesFirst: true })
+        {
+            SetStage(name, TableStage.Pending);
+        }
+    }
+
     public void Set(StoredTable table)
     {
         _done += (table.Stage == TableStage.Done ? 1 : 0) - (_tables.GetValueOrDefault(table.Name)?.Stage == TableStage.Done ? 1 : 0);
