@@ -209,6 +209,32 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void Changes_that_have_overtaken_a_view_wait_for_each_opening_until_a_view_is_read()
+    {
+        var guard = new Capture.Pipeline.ViewGuard(new() { StreamWaitMs = 600_000 });
+        var change = new Change { Kind = ChangeKind.Update, Table = new Table(new("db", "a"), [], []) };
+        bool WaitsForOpening()
+        {
+            guard.End();
+            guard.Begin([change.Table.Name]);
+            return guard.GetWaitMs(change, "t5") > 0;
+        }
+
+        Assert.False(WaitsForOpening());
+        var position = _database.ParsePosition("1");
+        guard.SetView(position, position);
+
+        // The first of these two openings fails, as it does while long transactions overlap.
+        Assert.True(WaitsForOpening());
+        Assert.True(WaitsForOpening());
+        guard.SetView(position, position);
+        guard.StartReading(change.Table);
+
+        Assert.True(WaitsForOpening());
+        Assert.False(WaitsForOpening());
+    }
+
+    [Fact]
     public async Task Snapshot_without_a_key_that_lacks_the_old_row_of_a_change_starts_again()
     {
         await using var rig = await PipelineRig.StartAsync();

@@ -22,6 +22,9 @@ internal sealed class ViewGuard(PipelineLimits limits)
     // A view that waits for a lock may never open. Changes therefore wait for an opening only after they have spoiled the previous one.
     private bool _delaysOpening;
 
+    // True from a spoiled opening until a view is read. If a failed opening ended the delay, both could alternate forever.
+    private bool _isSpoiled;
+
     /// <summary>True once the stream has published every transaction of the view.</summary>
     public bool IsReached { get; private set; }
 
@@ -45,7 +48,7 @@ internal sealed class ViewGuard(PipelineLimits limits)
             if (transaction is not null && !view.ContainsTransaction(transaction))
             {
                 _tables.Remove(table);
-                (_hasLostTable, _delaysOpening) = (hasDelayed, true);
+                (_hasLostTable, _delaysOpening, _isSpoiled) = (hasDelayed, true, true);
             }
         }
 
@@ -119,7 +122,8 @@ internal sealed class ViewGuard(PipelineLimits limits)
             _patienceMs = limits.StreamWaitMs;
         }
 
-        _delaysOpening &= _position is not null;
+        _isSpoiled &= _current is null;
+        _delaysOpening &= _position is not null || _isSpoiled;
         _tables.Clear();
         _position = null;
         _current = null;
