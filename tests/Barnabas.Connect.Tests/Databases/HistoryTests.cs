@@ -155,6 +155,27 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public async Task Check_reports_a_record_without_its_commit_marker_only_if_the_capture_is_stopped()
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.MariaDb, Table + "DELETE FROM t WHERE id > 1");
+        await capture.StartAsync();
+        var topic = capture.GetTopic("t");
+        await capture.Rig.Admin.Topics.DeleteAsync(topic);
+        await capture.Rig.CreateTopic(topic, 1, "cleanup.policy", "compact");
+        Assert.Contains(await capture.CheckAsync(), finding => finding.Problem.Contains("lacks the record"));
+
+        // A partition looks like this while the state topic has received its marker first.
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = capture.Rig.Bootstrap, TransactionalId = "open" });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(topic, "{}", "{}");
+        Assert.DoesNotContain(await capture.CheckAsync(), finding => finding.Problem.Contains("lacks the record"));
+
+        await capture.StopAsync();
+        Assert.Contains(await capture.CheckAsync(), finding => finding.Problem.Contains("lacks the record"));
+    }
+
+    [Fact]
     public async Task First_start_continues_from_an_existing_slot_and_nothing_drops_it()
     {
         await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, Table + "CREATE PUBLICATION theirs FOR ALL TABLES");

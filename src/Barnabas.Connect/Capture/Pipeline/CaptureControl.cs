@@ -63,7 +63,11 @@ internal sealed class CaptureControl : IAsyncDisposable
     {
         List<Finding> findings = [];
         var log = new ConnectLog(_ => { }, warning => findings.Add(new Finding(false, warning.TrimEnd('.'))));
-        var losses = await new TailCheck(_admin, _clients, log).FindLossesAsync(state, encoder, cancellationToken);
+        var check = new TailCheck(_admin, _clients, log)
+        {
+            IsCaptureRunning = state.HasCheckpoint && await Election.CountInstancesAsync(_admin, _clients, cancellationToken) != 0,
+        };
+        var losses = await check.FindLossesAsync(state, encoder, cancellationToken);
         return [.. findings, .. TopicRepair.Repair(losses, new SnapshotLedger(state.ReadTables(), settings.Snapshot), state)];
     }
 

@@ -17,6 +17,9 @@ internal sealed record LostTail(StoredTail Tail, List<TableName> Tables);
 /// </summary>
 internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog log)
 {
+    /// <summary>True if an instance may be committing. Its marker can reach the state topic before it reaches a data topic.</summary>
+    public bool IsCaptureRunning { get; init; }
+
     /// <summary>Returns the losses in the topics of the captured tables. Another topic may have been deleted on purpose.</summary>
     public async Task<List<LostTail>> FindLossesAsync(StoredState state, IChangeEncoder encoder, CancellationToken cancellationToken)
     {
@@ -48,7 +51,7 @@ internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog lo
         var ends = await admin.Topics.GetEndOffsetsAsync(existing.ConvertAll(GetPartition), cancellationToken);
 
         // The marker of its transaction follows each record.
-        var reached = existing.FindAll(tail => ends[GetPartition(tail)] > tail.Offset + 1);
+        var reached = existing.FindAll(tail => ends[GetPartition(tail)] > tail.Offset + (IsCaptureRunning ? 0 : 1));
         List<StoredTail> lost = [.. tails.Except(reached)];
         try
         {
