@@ -9,20 +9,30 @@ namespace Barnabas.Broker.Mirroring.Fetching;
 /// <param name="HasOldFormat">Whether the bytes after the batches have magic 0 or 1.</param>
 internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? Last, bool HasRemovedRecords, bool HasOldFormat)
 {
-    /// <summary>Reads the headers of batches that should start at <paramref name="offset"/>. The append validates the contents.</summary>
+    /// <summary>
+    /// Whether the only batch follows a gap. The checksum does not cover its base offset, and no later batch shows that the gap is real.
+    /// </summary>
+    public bool NeedsConfirmation { get; private init; }
+
+    /// <summary>
+    /// Reads the headers of batches that should start at <paramref name="offset"/>. The append validates the contents. If the last of
+    /// several batches follows a gap, it is left to the next fetch, which returns it together with the later batches.
+    /// </summary>
     public static FetchedBatches Read(ReadOnlySpan<byte> bytes, long offset)
     {
-        var batches = default(FetchedBatches);
+        var (batches, previous, followsGap) = (default(FetchedBatches), default(FetchedBatches), false);
         while (RecordBatchHeader.TryRead(bytes[batches.Length..], out var header) && header.SizeBytes <= bytes.Length - batches.Length)
         {
+            (previous, followsGap) = (batches, header.BaseOffset > offset);
             batches = new FetchedBatches(
                 batches.Length + (int)header.SizeBytes, header,
-                batches.HasRemovedRecords || header.BaseOffset > offset || header.RecordCount <= header.LastOffsetDelta, false);
+                batches.HasRemovedRecords || followsGap || header.RecordCount <= header.LastOffsetDelta, false);
             offset = header.NextOffset;
         }
 
         var hasOldFormat = RecordBatchHeader.TryReadSize(bytes[batches.Length..], out _, out var magic) && magic is 0 or 1;
-        return batches with { HasOldFormat = hasOldFormat };
+        return followsGap && previous.Length > 0 ? previous with { HasRemovedRecords = true }
+            : batches with { HasOldFormat = hasOldFormat, NeedsConfirmation = followsGap };
     }
 
     /// <summary>Returns whether a batch only occupies its offsets. The cleaner may have removed its producer ID too.</summary>

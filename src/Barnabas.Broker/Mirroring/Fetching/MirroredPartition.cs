@@ -43,6 +43,9 @@ internal sealed class MirroredPartition
     private RecordBatchHeader? _last;
     private FetchedBatches _appending;
 
+    // A batch after a gap, which is appended only if a fetch of its last offset returns it again.
+    private RecordBatchHeader? _unconfirmed;
+
     // The local log end offset; the fetch offset, which is lower while verifying; the end that the followers must reach.
     private long _end = -1, _offset, _awaitedEnd;
     private long _sourceEnd = -1, _sourceStart, _copyStartMs;
@@ -69,9 +72,12 @@ internal sealed class MirroredPartition
     /// <summary>Whether the partition belongs in the next fetch request.</summary>
     public bool IsReady => _fetcher is not null && !_isBusy;
 
-    public SourcePosition Position => new(_offset, _lastEpoch, _leaderEpoch);
+    public SourcePosition Position =>
+        _unconfirmed is { } batch ? new(batch.NextOffset - 1, -1, _leaderEpoch) : new(_offset, _lastEpoch, _leaderEpoch);
 
     private MirrorProgress Progress => _replica.Mirror!.Progress;
+
+    private string CorruptBatchError => $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}";
 
     private bool IsVerifying => _offset < _end;
 
@@ -215,6 +221,11 @@ internal sealed class MirroredPartition
     private unsafe void Append(in FetchResponseCursor response, BytePiece records)
     {
         var batches = FetchedBatches.Read(records.Span, _offset);
+        if (!TryConfirm(batches, records.Span, response.HighWatermark))
+        {
+            return;
+        }
+
         _copyStartMs = _end == 0 ? _owner.Loop.NowWallMs : _copyStartMs;
         if (batches is { Length: 0, HasOldFormat: true })
         {
@@ -251,6 +262,27 @@ internal sealed class MirroredPartition
         }
     }
 
+    // Returns whether the batches may be appended. After a corrupt base offset, the next fetch would skip intact records.
+    private bool TryConfirm(in FetchedBatches batches, ReadOnlySpan<byte> records, long sourceEnd)
+    {
+        if (batches.Length == 0 || (_unconfirmed is null && !batches.NeedsConfirmation))
+        {
+            return true;
+        }
+
+        if (!RecordBatchHeader.TryRead(records, out var first) || first.BaseOffset >= sourceEnd - first.LastOffsetDelta
+            || (_unconfirmed is { } expected && (expected.BaseOffset, expected.Crc) != (first.BaseOffset, first.Crc)))
+        {
+            // The source's cleaner may have changed the batch meanwhile, so this does not fail the topic.
+            Progress.OnResponse(sourceEnd, _end, _owner.Loop.NowUs);
+            Retry(CorruptBatchError);
+            return false;
+        }
+
+        (_unconfirmed, _sourceEnd) = (_unconfirmed is null ? first : null, sourceEnd);
+        return _unconfirmed is null;
+    }
+
     private long GetStartToFollow(in FetchResponseCursor response, long end)
     {
         if (_replica.State.Config.Schedule is null)
@@ -281,9 +313,7 @@ internal sealed class MirroredPartition
         }
         else if (_fetcher is not null)
         {
-            Retry(_task.Error == ErrorCode.CorruptMessage
-                ? $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}"
-                : _replica.Mirror!.FindWriteObstacle());
+            Retry(_task.Error == ErrorCode.CorruptMessage ? CorruptBatchError : _replica.Mirror!.FindWriteObstacle());
         }
 
         fetcher.OnAppendDone();
@@ -391,6 +421,7 @@ internal sealed class MirroredPartition
 
     private void Leave()
     {
+        _unconfirmed = null;
         _followersTimer.Cancel();
         _replica.Mirror?.Progress.IsFetching = false;
         (var fetcher, _fetcher) = (_fetcher, null);
