@@ -20,6 +20,12 @@ public static class MirrorKeys
     /// <summary>Continues with a dot and a number from 0. Its values identify the ACLs that the mirror has copied.</summary>
     public const string CopiedAcls = "copied.acls";
 
+    /// <summary>
+    /// The principal of the denial that replaces a resource's last ACL, so that <c>allow.everyone.if.no.acl.found</c> does not open the
+    /// resource. A denial for a real principal would override later grants.
+    /// </summary>
+    public const string PlaceholderPrincipal = "User:barnabas-mirror-placeholder";
+
     /// <summary>The entry of <see cref="TopicSettings"/> that is not a topic key.</summary>
     public const string ReplicationFactor = "replication.factor";
 

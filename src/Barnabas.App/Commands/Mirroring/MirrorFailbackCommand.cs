@@ -1,10 +1,12 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -60,10 +62,12 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
         };
         const string Description = "Undo a promotion: save and remove the records that were written here since, and mirror the source "
             + "again. Run it again to resume";
-        return AdminCommand.Create("demote", Description, command.GetSymbols([topics]), (admin, parsed, token) =>
+        return AdminCommand.Create("demote", Description, command.GetSymbols([topics, command._options.Acls]), (admin, parsed, token) =>
         {
             var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
-            return command.RunAsync(admin, parsed, planner => planner.PlanDemotionAsync(selects), token);
+            Dictionary<string, string?> options = !parsed.Has(command._options.Acls) ? []
+                : new() { [MirrorKeys.Acls] = parsed.GetValue(command._options.Acls) ? "true" : null };
+            return command.RunAsync(admin, parsed, planner => planner.PlanDemotionAsync(selects, options), token);
         });
     }
 
@@ -136,6 +140,11 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
         foreach (var acl in plan.RevokedAcls)
         {
             Console.Error.WriteLine(Terminal.Escape($"ACL to remove, because the other cluster lacks it: {Grants.Format(acl)}"));
+        }
+
+        foreach (var acl in plan.PlaceholderAcls)
+        {
+            Console.Error.WriteLine(Terminal.Escape($"ACL to add, because a resource without ACLs is open: {Grants.Format(acl)}"));
         }
 
         var topics = !parsed.GetValue(_execute) ? plan.Pending

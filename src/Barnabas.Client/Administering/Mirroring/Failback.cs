@@ -39,6 +39,11 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
     {
         var keys = new Dictionary<string, string?>(plan.Keys) { [MirrorKeys.ClusterId] = plan.SourceClusterId };
         List<FailbackTopic> topics = [];
+        if (plan.PlaceholderAcls.Count > 0)
+        {
+            await admin.Acls.AddAsync(plan.PlaceholderAcls, cancellationToken).ConfigureAwait(false);
+        }
+
         if (plan.RevokedAcls.Count > 0)
         {
             await admin.Acls.RemoveAsync(plan.RevokedAcls, cancellationToken).ConfigureAwait(false);

@@ -77,4 +77,7 @@ internal sealed record FailbackPlan(
 
     /// <summary>The local grants that the other cluster has revoked since its promotion.</summary>
     public IReadOnlyList<Acl> RevokedAcls { get; init; } = [];
+
+    /// <summary>The denials for the resources that would be open to every principal without <see cref="RevokedAcls"/>.</summary>
+    public IReadOnlyList<Acl> PlaceholderAcls { get; init; } = [];
 }

@@ -70,24 +70,15 @@ internal sealed class FailbackPlanner(
             key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
             "If the clients have moved to the other cluster, stop the remaining producers. If that promotion was a mistake, "
                 + $"{DemotionAdvice} in the other cluster").ConfigureAwait(false);
-
-        // A running mirror deletes revoked copies itself, but the grants that this cluster had as a source are not copies.
-        var mirror = new MirrorDefinition(name, plan.Keys);
-        if ((_existing is not null && _pending.Count == 0) || _problems.Count > 0 || !mirror.CopiesAcls)
-        {
-            return plan;
-        }
-
-        var (revoked, problems) = await new RevokedGrantFinder(local, remote, cancellationToken).FindAsync(
-            [.. _pending.Select(each => each.Local.Name)],
-            [.. _remoteMirrored.Values.Where(topic => IsCopyOf(topic, _clusterId) && topic.Settings.IsReadOnly).Select(each => each.Name)],
-            createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*")).ConfigureAwait(false);
-        return plan with { RevokedAcls = revoked, Problems = problems };
+        var staying = _remoteMirrored.Values.Where(topic => IsCopyOf(topic, _clusterId) && topic.Settings.IsReadOnly);
+        return await CheckAclsAsync(plan, staying.Select(topic => topic.Name), IsAclOptionUnknown(options, inherited))
+            .ConfigureAwait(false);
     }
 
     /// <summary>Creates the plan of a demotion, and changes nothing.</summary>
     /// <param name="selects">Returns whether a promoted topic is to be demoted.</param>
-    public async Task<FailbackPlan> PlanDemotionAsync(Predicate<string> selects)
+    /// <param name="options">The options that replace those of the mirror.</param>
+    public async Task<FailbackPlan> PlanDemotionAsync(Predicate<string> selects, IReadOnlyDictionary<string, string?> options)
     {
         await ReadClustersAsync().ConfigureAwait(false);
         var topics = _localMirrored.Values.Where(topic => IsCopyOf(topic, source.ClusterId) && selects(topic.Name)).ToList();
@@ -108,9 +99,19 @@ internal sealed class FailbackPlanner(
                 + "and with --allow-empty");
         }
 
-        return await CompleteAsync(key => inherited?.GetValueOrDefault(key), "Move its producers to the source first")
-            .ConfigureAwait(false);
+        var plan = await CompleteAsync(
+            key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
+            "Move its producers to the source first").ConfigureAwait(false);
+        var staying = _topics.Values
+            .Where(topic => !topic.IsInternal && _localMirrored.GetValueOrDefault(topic.Name) is not { Settings.IsReadOnly: true })
+            .Select(topic => topic.Name).Except(plan.Pending.Select(topic => topic.Name));
+        return await CheckAclsAsync(plan, staying, IsAclOptionUnknown(options, inherited)).ConfigureAwait(false);
     }
+
+    // The commands store the key only as true. Another value, or a ledger without the key, remains from fencing the source's producers.
+    private static bool IsAclOptionUnknown(IReadOnlyDictionary<string, string?> options, IReadOnlyDictionary<string, string?>? inherited) =>
+        !options.ContainsKey(MirrorKeys.Acls)
+        && (inherited is null || inherited.ContainsKey(MirrorKeys.Acls) || inherited.ContainsKey($"{MirrorKeys.CopiedAcls}.0"));
 
     private static Dictionary<string, string?>? FindStoredOptions(IEnumerable<MirrorTopic> topics) =>
         topics.MaxBy(topic => topic.Settings.PromotedMs)?.Settings.Options is { } options
@@ -240,6 +241,28 @@ internal sealed class FailbackPlanner(
         {
             Skipped = [.. isTaken[true]],
         };
+    }
+
+    private async Task<FailbackPlan> CheckAclsAsync(FailbackPlan plan, IEnumerable<string> staying, bool isOptionUnknown)
+    {
+        // A running mirror deletes revoked copies itself, but the grants from before a topic became a mirror topic are not copies.
+        if ((_existing is not null && _pending.Count == 0 && plan.Others.All(_topics.ContainsKey)) || _problems.Count > 0)
+        {
+            return plan;
+        }
+
+        var (mirror, finder) = (new MirrorDefinition(name, plan.Keys), new RevokedGrantFinder(local, remote, cancellationToken));
+        if (!mirror.CopiesAcls)
+        {
+            var problem = $"mirror {name} may have copied ACLs earlier, so this cluster may have grants that the other one has revoked; "
+                + "add --acls true to remove those and copy ACLs again, or --acls false to leave the ACLs unchanged";
+            return isOptionUnknown && await finder.MayHaveGrantsAsync().ConfigureAwait(false) ? plan with { Problems = [problem] } : plan;
+        }
+
+        var (revoked, placeholders, problems) = await finder.FindAsync(
+            [.. _pending.Select(each => each.Local.Name), .. plan.Others], [.. staying],
+            createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*")).ConfigureAwait(false);
+        return plan with { RevokedAcls = revoked, PlaceholderAcls = placeholders, Problems = problems };
     }
 
     private async Task CheckSchedulesAsync()

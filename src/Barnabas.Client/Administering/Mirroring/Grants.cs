@@ -25,7 +25,7 @@ internal static class Grants
         && (acl.Principal == grant.Principal || acl.Principal == AllPrincipals) && (acl.Host == grant.Host || acl.Host == Wildcard)
         && (acl.Operation == grant.Operation || acl.Operation == AclOperation.All);
 
-    /// <summary>Formats a grant as the brokers do.</summary>
-    public static string Format(Acl grant) =>
-        $"allow {grant.Principal} {grant.Operation} on {grant.Resource} {grant.Name}{(grant.IsPrefix ? Wildcard : "")} from {grant.Host}";
+    /// <summary>Formats an ACL as the brokers do.</summary>
+    public static string Format(Acl acl) => $"{(acl.IsDenial ? "deny" : "allow")} {acl.Principal} {acl.Operation} on {acl.Resource} "
+        + $"{acl.Name}{(acl.IsPrefix ? Wildcard : "")} from {acl.Host}";
 }

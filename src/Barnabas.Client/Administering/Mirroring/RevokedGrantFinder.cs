@@ -1,19 +1,22 @@
+using Barnabas.Base;
+using Barnabas.Protocol.Mirroring;
+
 namespace Barnabas.Client.Administering.Mirroring;
 
-/// <summary>Finds the grants of an old source that would restore access which the promoted cluster has revoked. Immutable.</summary>
-/// <param name="local">The old source.</param>
-/// <param name="remote">The cluster that took over.</param>
+/// <summary>Finds the grants of a cluster that would restore access which its new source has revoked. Immutable.</summary>
+/// <param name="local">The cluster whose topics become mirror topics.</param>
+/// <param name="remote">Their new source.</param>
 /// <param name="cancellationToken">Cancels the waits.</param>
 internal sealed class RevokedGrantFinder(Admin local, Admin remote, CancellationToken cancellationToken)
 {
     /// <summary>
-    /// Returns the literal grants to remove, and a problem for each wildcard or prefixed grant. Such a grant also applies to other
-    /// resources, so only the operator can narrow it.
+    /// Returns the literal grants to remove, the denials to add first, and a problem for each wildcard or prefixed grant. Such a grant also
+    /// applies to other resources, so only the operator can narrow it.
     /// </summary>
     /// <param name="topics">The topics that become mirror topics.</param>
-    /// <param name="staying">The topics that were not promoted, whose consumers still need their groups in this cluster.</param>
+    /// <param name="staying">The topics that stay writable, whose consumers still need their groups in this cluster.</param>
     /// <param name="selectsGroup">Returns whether the mirror selects a group.</param>
-    public async Task<(List<Acl> Revoked, List<string> Problems)> FindAsync(
+    public async Task<(List<Acl> Revoked, List<Acl> Placeholders, List<string> Problems)> FindAsync(
         HashSet<string> topics, List<string> staying, Predicate<string> selectsGroup)
     {
         var own = await local.Acls.ListAsync(cancellationToken).ConfigureAwait(false);
@@ -40,7 +43,42 @@ internal sealed class RevokedGrantFinder(Admin local, Admin remote, Cancellation
             where reopened.Count > 0
             select $"the ACL '{Grants.Format(grant)}' of this cluster applies to {Wording.List(reopened)}, for which the other cluster "
                 + "lacks it; narrow that ACL here, or allow or deny the operation there";
-        return ([.. revoked], [.. problems]);
+        var removed = revoked.ToList();
+        return (removed, await FindPlaceholdersAsync(own, removed).ConfigureAwait(false), [.. problems]);
+    }
+
+    /// <summary>Returns false if the local cluster is known to have no grant.</summary>
+    public async Task<bool> MayHaveGrantsAsync()
+    {
+        try
+        {
+            return (await local.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Any(acl => !acl.IsDenial);
+        }
+        catch (BarnabasException error) when (error.Error is ErrorCode.SecurityDisabled or ErrorCode.ClusterAuthorizationFailed)
+        {
+            return error.Error != ErrorCode.SecurityDisabled;
+        }
+    }
+
+    private async Task<List<Acl>> FindPlaceholdersAsync(IEnumerable<Acl> own, List<Acl> revoked)
+    {
+        var remaining = own.Except(revoked).ToLookup(Grants.IsBroad);
+        var placeholders = revoked.Select(acl => (acl.Resource, acl.Name)).Except(remaining[false].Select(acl => (acl.Resource, acl.Name)))
+            .Where(open => !remaining[true].Any(acl => acl.Resource == open.Resource && Grants.Matches(acl, open.Name)))
+            .Select(open => new Acl(open.Resource, open.Name, MirrorKeys.PlaceholderPrincipal, AclOperation.All) { IsDenial = true })
+            .ToList();
+        return placeholders.Count > 0 && await AllowsEveryoneAsync().ConfigureAwait(false) ? placeholders : [];
+    }
+
+    private async Task<bool> AllowsEveryoneAsync()
+    {
+        var cluster = await local.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false);
+        var configs = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced)
+            .Select(broker => local.Configs.DescribeAsync(ConfigResource.Broker(broker.Id), cancellationToken))).ConfigureAwait(false);
+
+        // A hidden value counts as true.
+        return configs.SelectMany(entries => entries)
+            .Any(entry => entry.Name == "allow.everyone.if.no.acl.found" && (!bool.TryParse(entry.Value, out var allows) || allows));
     }
 
     private async Task<IEnumerable<string>> ListGroupsAsync(Admin admin) =>

@@ -80,10 +80,15 @@ internal static class AclSynchronizer
         var stopped = names.Except(topics.Select(topic => topic.Name)).ToHashSet();
         missing.RemoveAll(acl => acl is { Kind: ResourceKind.Topic, IsDenial: false } && stopped.Contains(acl.Name));
         revoked.RemoveAll(acl => acl is { Kind: ResourceKind.Topic, IsDenial: true } && stopped.Contains(acl.Name));
+        var allowsEveryone = context.Local.Broker.Config.Authorization.Settings.AllowsIfNoAclFound;
         if (mirrored[true].FirstOrDefault() is { } promoted)
         {
-            var allowsEveryone = context.Local.Broker.Config.Authorization.Settings.AllowsIfNoAclFound;
             LimitGroupChanges(context, promoted, new PromotedReaders(mirrored[true].ToHashSet(), local, allowsEveryone), missing, revoked);
+        }
+
+        if (allowsEveryone && revoked.Count > 0)
+        {
+            KeepResourcesClosed(context, source, local, missing, revoked);
         }
 
         NoteOwnAcls(context, local.Except(copies), source, scope, wanted);
@@ -137,6 +142,44 @@ internal static class AclSynchronizer
         {
             context.Result.AddNote("", $"an ACL that the source lacks is kept, because its principal can read a promoted topic: {acl}");
         }
+    }
+
+    // The last ACLs of a resource wait for a placeholder. That counts as a revoked copy, so it is deleted once there is another ACL.
+    private static void KeepResourcesClosed(
+        SyncContext context, List<AclEntry> source, HashSet<AclEntry> local, List<AclEntry> missing, List<AclEntry> revoked)
+    {
+        var remaining = local.Except(revoked).ToLookup(AclScope.IsBroad);
+        var closed = remaining[false].Select(acl => (acl.Kind, acl.Name)).ToHashSet();
+        var groupPatterns = source.FindAll(acl => acl.Kind == ResourceKind.Group && AclScope.IsBroad(acl));
+        var kept = new HashSet<AclEntry>();
+        foreach (var acls in revoked.GroupBy(acl => (acl.Kind, acl.Name)).Where(acls => !closed.Contains(acls.Key)))
+        {
+            // A group that has expired in the source has lost no ACL there. Placeholders for such groups would accumulate without limit.
+            var (kind, name) = acls.Key;
+            var hasExpired = acls.All(acl => groupPatterns.Exists(
+                pattern => pattern.MatchesName(name) && pattern with { Name = name, Pattern = NamePattern.Literal } == acl));
+            if (hasExpired || remaining[true].Any(acl => acl.Kind == kind && acl.MatchesName(name)))
+            {
+                continue;
+            }
+
+            var placeholder = new AclEntry(
+                kind, name, NamePattern.Literal, MirrorKeys.PlaceholderPrincipal, AclEntry.Wildcard, AclOperationCode.All, IsDenial: true);
+            if (local.Contains(placeholder))
+            {
+                kept.Add(placeholder);
+                context.Result.AddNote("", $"this ACL keeps allow.everyone.if.no.acl.found from opening its resource: {placeholder}");
+            }
+            else
+            {
+                kept.UnionWith(acls);
+                missing.Remove(placeholder);
+                missing.Add(placeholder);
+                context.Result.IsIncomplete = true;
+            }
+        }
+
+        revoked.RemoveAll(kept.Contains);
     }
 
     private static void NoteOwnAcls(

@@ -151,6 +151,50 @@ public sealed class MirroredAclTests : MirroredClusters
         Assert.DoesNotContain("ACL to remove", plan);
     }
 
+    [Fact]
+    public async Task Failback_removes_the_revoked_grants_of_topics_that_the_old_source_lacks()
+    {
+        await East.Admin.Acls.AddAsync([Read("app", "orders"), Read("app", "new")]);
+        await MirrorAsync("orders,new --acls");
+        await AwaitAclsAsync(West, Read("app", "orders"));
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.Admin.Acls.RemoveAsync([Read("app", "orders")]);
+        await West.AssertAsync("topic create new");
+        await East.Admin.Topics.DeleteAsync("orders");
+        await East.AssertAsync($"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}", "ACL to remove");
+        await AwaitAclsAsync(East);
+    }
+
+    [Fact]
+    public async Task Demotion_removes_the_grants_that_the_source_lacks_and_keeps_those_for_local_topics()
+    {
+        Acl[] own = [Read("own", "local"), ReadGroup("own", "audit")];
+        await MirrorAsync("orders --acls");
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.Admin.Acls.AddAsync([Read("app", "orders"), .. own]);
+        await West.AssertAsync("topic create local");
+        await West.AssertAsync($"mirror demote dr --from {East.Address} --save {At("tail.jsonl")} {Now}", "ACL to remove");
+        await AwaitAclsAsync(West, own);
+    }
+
+    [Theory, InlineData("false"), InlineData(null)]
+    public async Task Failback_and_demotion_need_a_decision_after_the_copying_of_ACLs_was_disabled(string? value)
+    {
+        await East.Admin.Acls.AddAsync([Read("app", "orders"), Read("kept", "orders")]);
+        await MirrorAsync("orders --acls");
+        await AwaitAclsAsync(West, Read("app", "orders"), Read("kept", "orders"));
+        await new MirrorAdmin(West.Admin).SetAsync("dr", "acls", value, default);
+        await West.AssertAsync("mirror promote dr --force --execute");
+        await West.Admin.Acls.RemoveAsync([Read("app", "orders")]);
+
+        var options = $"--save {At("tail.jsonl")} --idle-seconds 0";
+        await East.AssertAsync($"mirror failback dr --from {West.Address} {options}", "--acls true", code: 1);
+        await West.AssertAsync($"mirror demote dr --from {East.Address} {options}", "--acls true", code: 1);
+        await West.AssertAsync($"mirror demote dr --from {East.Address} {options} --acls false");
+        await East.AssertAsync($"mirror failback dr --from {West.Address} {options} --acls true --execute");
+        await AwaitAclsAsync(East, Read("kept", "orders"));
+    }
+
     private static Acl ReadGroup(string user, string group) => Read(user, group) with { Resource = AclResource.Group };
 
     private static Acl Read(string user, string topic) => new(AclResource.Topic, topic, $"User:{user}", AclOperation.Read);
