@@ -219,15 +219,15 @@ internal sealed class Segment
     /// starts before that position. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
     /// </summary>
     internal int FindPosition(long offset, int end, bool mayRead) =>
-        TryFindPosition(offset, end, mayRead) is var position and not Unreachable ? position : end;
+        TryFindPosition(offset, end, mayRead, checksOrder: false) is var position and not Unreachable ? position : end;
 
     /// <summary>
     /// Like <see cref="FindPosition"/>, for a reader, which must not take invalid bytes for the end of the segment and skip the records
     /// after them.
     /// </summary>
     /// <exception cref="CorruptLogException">The batches before the offset are invalid.</exception>
-    internal int FindReadPosition(long offset, int end) => TryFindPosition(offset, end, mayRead: true) is var position and not Unreachable
-        ? position
+    internal int FindReadPosition(long offset, int end) =>
+        TryFindPosition(offset, end, mayRead: true, checksOrder: true) is var position and not Unreachable ? position
         : throw new CorruptLogException($"{GetPath(SegmentNames.Data)} is corrupt or too short at or before offset {offset}");
 
     /// <summary>Throws <see cref="CorruptLogException"/> if a scan of this segment has stopped at bytes that are not a batch.</summary>
@@ -239,7 +239,7 @@ internal sealed class Segment
         }
     }
 
-    private int TryFindPosition(long offset, int end, bool mayRead)
+    private int TryFindPosition(long offset, int end, bool mayRead, bool checksOrder)
     {
         if (offset <= BaseOffset)
         {
@@ -251,7 +251,7 @@ internal sealed class Segment
             return marked;
         }
 
-        return mayRead ? ScanForPosition(offset, end) : -1;
+        return mayRead ? ScanForPosition(offset, end, checksOrder) : -1;
     }
 
     /// <summary>
@@ -346,7 +346,7 @@ internal sealed class Segment
     private CorruptLogException CreateInvalidBatchException(int position) =>
         new($"{GetPath(SegmentNames.Data)}: no valid batch at byte {position}");
 
-    private int ScanForPosition(long offset, int end)
+    private int ScanForPosition(long offset, int end, bool checksOrder)
     {
         var relative = offset - BaseOffset;
         if (relative > int.MaxValue)
@@ -366,33 +366,36 @@ internal sealed class Segment
             }
         }
 
-        return TryScanTo(offset, before, end, buffer, out var position) || TryScanTo(offset, 0, end, buffer, out position)
+        return TryScanTo(offset, before, end, checksOrder, buffer, out var position)
+            || TryScanTo(offset, 0, end, checksOrder, buffer, out position)
             ? position
             : Unreachable;
     }
 
     /// <summary>
     /// Scans from a batch boundary for the position of an offset. Returns false if the scan hit invalid bytes or started after the offset;
-    /// either means that the index is wrong.
+    /// either means that the index is wrong. With <paramref name="checksOrder"/>, also returns false if the offset is in a gap after a
+    /// batch that is out of order. The checksum does not cover the base offset, so that batch may have the requested records.
     /// </summary>
-    private bool TryScanTo(long offset, int from, int end, Span<byte> buffer, out int position)
+    private bool TryScanTo(long offset, int from, int end, bool checksOrder, Span<byte> buffer, out int position)
     {
         var scan = Scan(from, end, buffer);
-        var first = true;
+        var (first, lastOffset, isOutOfOrder) = (true, -1L, false);
         position = end;
         while (scan.MoveNext(out var batch))
         {
             if (batch.LastOffset >= offset)
             {
                 position = FindCorruptRange(offset)?.Position ?? scan.Position;
-                return !first || from == 0 || batch.BaseOffset <= offset;
+                return batch.BaseOffset <= offset || ((!first || from == 0) && !isOutOfOrder);
             }
 
-            first = false;
+            isOutOfOrder = checksOrder && (batch.BaseOffset <= lastOffset || batch.LastOffset < BaseOffset);
+            (first, lastOffset) = (false, batch.LastOffset);
         }
 
         position = FindCorruptRange(offset)?.Position ?? end;
-        return !scan.HasInvalidBatch;
+        return !scan.HasInvalidBatch && !isOutOfOrder;
     }
 
     private int ScanToBoundary(int start, int maxBytes, int end)

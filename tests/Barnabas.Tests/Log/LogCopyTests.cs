@@ -193,6 +193,27 @@ public sealed class LogCopyTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Read_that_resumes_at_a_batch_with_a_lowered_base_offset_fails()
+    {
+        AppendMany(_source, 30, epoch: 0);
+        var view = _source.Log.View;
+        var path = _source.GetPath(view.ListSealedSegments()[1].BaseOffset, ".log");
+        var intact = File.ReadAllBytes(path);
+        var headers = LogFixture.ParseHeaders(intact);
+        var position = (int)headers[0].SizeBytes;
+        foreach (var header in headers.Skip(1))
+        {
+            var bytes = intact.ToArray();
+            BatchStamp.SetBaseOffset(bytes.AsSpan(position), header.BaseOffset - header.RecordCount);
+            File.WriteAllBytes(path, bytes);
+            position += (int)header.SizeBytes;
+
+            Assert.Throws<CorruptLogException>(() => view.Slice(header.BaseOffset, 1, ReadLimit.LogEnd, minOneBatch: true));
+            Assert.Equal(header.NextOffset, LogFixture.ReadAll(view, header.NextOffset)[0].BaseOffset);
+        }
+    }
+
     private static void AppendMany(LogFixture log, int count, int epoch)
     {
         for (var i = 0; i < count; i++)
