@@ -30,8 +30,7 @@ public sealed class SwapJob
     private string Directory => _group.New.Directory;
 
     /// <summary>
-    /// Renames the files, unless that is already done or the partition was deleted. May be retried after a
-    /// <see cref="ResourceExhaustedException"/>.
+    /// Renames the files, unless that is already done. May be retried after a <see cref="ResourceExhaustedException"/>.
     /// </summary>
     public void Run()
     {
@@ -44,10 +43,6 @@ public sealed class SwapJob
         try
         {
             RenameFiles();
-        }
-        catch (IOException) when (!_disk.DirectoryExists(Directory))
-        {
-            // The partition was deleted along with its files.
         }
         catch (ResourceExhaustedException)
         {

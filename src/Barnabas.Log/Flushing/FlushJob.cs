@@ -7,7 +7,7 @@ namespace Barnabas.Log.Flushing;
 
 /// <summary>
 /// Makes a log durable up to one offset. The log's owner creates the job, a background thread runs it once, and the owner then advances the
-/// recovery point. Immutable; it does not touch the log's state. A failure takes the directory offline.
+/// recovery point. Immutable; it does not touch the log's state. A failure takes the replica or its directory offline.
 /// </summary>
 public sealed class FlushJob
 {
@@ -48,9 +48,7 @@ public sealed class FlushJob
 
     internal bool IsDirectoryChanged { get; init; }
 
-    /// <summary>
-    /// Writes and syncs the files. Does nothing if the partition was deleted. Must not be retried after an <see cref="IOException"/>.
-    /// </summary>
+    /// <summary>Writes and syncs the files. Must not be retried after an <see cref="IOException"/>.</summary>
     public void Run()
     {
         try
@@ -69,13 +67,12 @@ public sealed class FlushJob
     /// </summary>
     public void RunAndKeepOpen()
     {
-        try
+        RunAll();
+
+        // The sync of an open file also succeeds after the file was deleted. The broker removes a directory only after its log's jobs.
+        if (!_disk.DirectoryExists(_directory))
         {
-            RunAll();
-        }
-        catch (IOException) when (!_disk.DirectoryExists(_directory))
-        {
-            // The partition was deleted along with its files.
+            throw new DirectoryNotFoundException($"cannot flush {_directory}, because the directory is missing");
         }
     }
 

@@ -28,8 +28,8 @@ public sealed class DeleteJob
     public int SegmentCount => _segments.Length;
 
     /// <summary>
-    /// Marks the files as deleted, oldest segment first, so that a crash leaves no gap. Does nothing if the partition was deleted. May be
-    /// retried after a <see cref="ResourceExhaustedException"/>.
+    /// Marks the files as deleted, oldest segment first, so that a crash leaves no gap. May be retried after a
+    /// <see cref="ResourceExhaustedException"/>.
     /// </summary>
     public void Rename()
     {
@@ -40,14 +40,7 @@ public sealed class DeleteJob
             _isFlushed = true;
         }
 
-        try
-        {
-            RenameFiles();
-        }
-        catch (IOException) when (!_disk.DirectoryExists(_directory))
-        {
-            // The partition was deleted along with its files.
-        }
+        RenameFiles();
     }
 
     /// <summary>Deletes and closes the files. Call it only once.</summary>

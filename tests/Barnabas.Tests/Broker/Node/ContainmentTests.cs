@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client;
+using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
@@ -171,6 +172,20 @@ public sealed class ContainmentTests : IAsyncLifetime
         Assert.Null(client.Receive());
         _disk.Before = null;
         await AssertContained("a request failed on broker 1 in DescribeLogDirs version 4", "bug");
+    }
+
+    [PeerFact(Need.Unix)]
+    public async Task Flushed_write_to_a_removed_partition_directory_is_not_acknowledged()
+    {
+        await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{_node.Port}" });
+        var configs = new Dictionary<string, string> { ["barnabas.flush.on.ack"] = "true" };
+        await admin.Topics.CreateAsync(new NewTopic("flushed") { Configs = configs });
+        using var client = _node.Connect();
+        var batch = LogFixture.Batch(1, new BatchOptions(), timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        await Polling.Until(() => client.Produce("flushed", 0, batch).ErrorCode == ErrorCode.None, () => Task.Delay(10));
+        Directory.Delete(_node.At("data/flushed-0"), recursive: true);
+        Assert.Equal(ErrorCode.KafkaStorageError, client.Produce("flushed", 0, batch).ErrorCode);
+        await AssertContained("flushed-0 is offline on broker 1", "flushed-0");
     }
 
     [PeerFact(Need.Unix)]
