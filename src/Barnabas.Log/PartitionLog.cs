@@ -30,6 +30,7 @@ public sealed class PartitionLog
     private LogView _view;
     private long _logStart, _logEnd, _writtenEnd, _highWatermark; // _logEnd includes staged batches; views do not.
     private LogGeneration _generation = new();
+    private bool _hasFailedWrite, _hasFailedPermanently;
 
     // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
     private long _durableEntriesStart = long.MaxValue, _journalSyncedEnd;
@@ -114,8 +115,11 @@ public sealed class PartitionLog
     /// <summary>The latest leader epoch in the log, or -1.</summary>
     public int LatestEpoch => _epochs.Latest;
 
-    /// <summary>Whether a write has failed. All later appends are rejected with KAFKA_STORAGE_ERROR.</summary>
-    public bool IsFailed { get; private set; }
+    /// <summary>Whether a write or a job has failed. All later appends are rejected with KAFKA_STORAGE_ERROR.</summary>
+    public bool IsFailed => _hasFailedWrite || HasFailedPermanently;
+
+    /// <summary>Whether <see cref="Fail"/> was called, so that only a recovery makes the log usable again. Thread-safe.</summary>
+    public bool HasFailedPermanently => Volatile.Read(ref _hasFailedPermanently);
 
     /// <summary>Whether batches are waiting for <see cref="WriteStaged"/>.</summary>
     public bool HasStaged => _writer.HasStaged;
@@ -322,11 +326,11 @@ public sealed class PartitionLog
             return 0;
         }
 
-        Check.That(!IsFailed);
-        IsFailed = true; // Remains set if the write throws.
+        Check.That(!_hasFailedWrite);
+        _hasFailedWrite = true; // Remains set if the write throws.
         _durableEntriesStart = long.MaxValue;
         var bytes = _writer.WriteStaged(Config);
-        IsFailed = false;
+        _hasFailedWrite = false;
         _writtenEnd = _logEnd;
         return bytes;
     }
@@ -346,7 +350,7 @@ public sealed class PartitionLog
     /// <summary>Counts the staged batches as written, because the shared journal has them.</summary>
     internal void OnJournaled(bool isDurable)
     {
-        Check.That(!IsFailed);
+        Check.That(!_hasFailedWrite);
         _writer.OnJournaled(Config);
         _durableEntriesStart = isDurable ? Math.Min(_durableEntriesStart, _writtenEnd) : long.MaxValue;
         _writtenEnd = _logEnd;
@@ -527,12 +531,13 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Recovers from a write that ran out of disk space by truncating to the last successful write. The log is usable again. Blocks.
+    /// Recovers from a write that ran out of disk space by truncating to the last successful write. The log is usable again, unless
+    /// it has failed permanently. Blocks.
     /// </summary>
     public void Rewind()
     {
         Check.That(!HasStaged && !View.IsClosed);
-        IsFailed = false;
+        _hasFailedWrite = false;
         TruncateTo(_writtenEnd);
     }
 
@@ -589,13 +594,16 @@ public sealed class PartitionLog
         }
     }
 
-    /// <summary>Rejects all later appends, because an exception has left the state in memory unknown. Reads remain possible.</summary>
-    public void Fail() => IsFailed = true;
+    /// <summary>
+    /// Rejects all later appends, also after <see cref="Rewind"/>, because an exception has left the state in memory or on disk unknown.
+    /// Reads remain possible. Thread-safe.
+    /// </summary>
+    public void Fail() => Volatile.Write(ref _hasFailedPermanently, true);
 
     /// <summary>Closes the files without flushing, as a crash would. Used for failed directories and deleted partitions.</summary>
     public void Abandon()
     {
-        IsFailed = true;
+        _hasFailedWrite = true;
         // The closed view is published first, so that a reader with a stale view finds it on retry.
         Volatile.Write(ref _view, _view.AsClosed());
         _writer.Close();
@@ -604,7 +612,7 @@ public sealed class PartitionLog
     private void BeginClose(SyncBatch batch, bool omitsSmallIndexes)
     {
         Check.That(!HasStaged);
-        IsFailed = true;
+        _hasFailedWrite = true;
         if (_backlog.HasWork)
         {
             _backlog.Take(null, Active.BaseOffset, _generation, _epochs).Run();
@@ -695,7 +703,7 @@ public sealed class PartitionLog
         }
         catch (IOException)
         {
-            IsFailed = true;
+            _hasFailedWrite = true;
             throw;
         }
     }

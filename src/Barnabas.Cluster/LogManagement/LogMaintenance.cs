@@ -218,7 +218,16 @@ public sealed class LogMaintenance
         {
             replica.Shard.Loop.Post(new ActionTask(() =>
             {
-                replica.Shard.OnFailure(replica, error);
+                if (replica.Failure is null)
+                {
+                    replica.Shard.OnFailure(replica, error);
+                }
+                else
+                {
+                    // Another replica may have taken over the log meanwhile.
+                    OnJobFailed(log, error);
+                }
+
                 log.Fail();
             }));
         }

@@ -392,6 +392,13 @@ public sealed class LocalReplicas
     /// <summary>Replaces an offline replica with a new object for the same or another log, possibly on another shard.</summary>
     internal void Replace(Replica old, PartitionLog log, ReplicaDirectory directory)
     {
+        // A maintenance job can fail while its replica is offline for a rewind or a move.
+        if (log.HasFailedPermanently)
+        {
+            ReportOffline(old);
+            return;
+        }
+
         Open(old.TopicId, log, directory, old.View.HighWatermark, old);
         Assignments.Flush();
     }

@@ -59,6 +59,16 @@ public sealed class RewindTests
         Assert.Equal([3, 1, 2], LogFixture.ReadAll(fixture.Log.View, 0).Select(h => h.RecordCount));
     }
 
+    [Fact]
+    public void Log_that_has_failed_for_another_reason_stays_failed()
+    {
+        using var fixture = new LogFixture();
+        fixture.Append();
+        fixture.Log.Fail();
+        fixture.Log.Rewind();
+        Assert.Equal(ErrorCode.KafkaStorageError, fixture.Append().ErrorCode);
+    }
+
     private static BatchOptions Producer(int sequence) => new() { ProducerId = 7, ProducerEpoch = 0, BaseSequence = sequence };
 
     private static (ErrorCode Error, long Offset) GetOutcome(AppendResult result) => (result.ErrorCode, result.BaseOffset);

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Cluster.LogManagement.Moves;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
@@ -308,6 +309,19 @@ public sealed class MoveEndTests : IDisposable
         Assert.Equal(["t-0"], _fixture.ListDirectory("a"));
         _fixture.Advance(1);
         Assert.Empty(_fixture.ListDirectory("a"));
+    }
+
+    [Fact]
+    public void Aborted_move_does_not_restore_a_log_that_has_failed_meanwhile()
+    {
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        FailPromotion();
+        _fixture.Respond();
+        _fixture.StepUntil(() => move.Source.Failure is not null);
+        move.Source.Log.Fail();
+        _fixture.Advance(1);
+        Assert.NotNull(_fixture.Find()!.Failure);
+        Assert.Equal([DirectoryIds.Lost], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
     }
 
     private void AssertStays(ReplicaMove move)

@@ -253,6 +253,15 @@ public sealed class ReplicaRemovalTests : IDisposable
         Assert.Equal(["t-0"], _fixture.ListDirectory("a"));
     }
 
+    [Fact]
+    public void Append_on_a_full_disk_does_not_restore_a_log_that_has_failed_meanwhile()
+    {
+        AppendOnFullDisk();
+        _fixture.Find()!.Log.Fail();
+        _fixture.Pump();
+        Assert.NotNull(_fixture.Find()!.Failure);
+    }
+
     // Appends while the disk is full, without running the resulting work.
     private void AppendOnFullDisk()
     {
