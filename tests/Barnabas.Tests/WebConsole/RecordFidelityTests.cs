@@ -162,6 +162,22 @@ public sealed class RecordFidelityTests(TestConsole console) : IDisposable
         }
     }
 
+    [Theory, InlineData(0, "edited"), InlineData(1, "edited"), InlineData(0, null)]
+    public async Task Imported_record_with_a_new_key_goes_to_the_partition_of_that_key(int index, string? oldKey)
+    {
+        var topic = await console.CreateTopicAsync(6);
+        await using var producer = console.CreateProducer();
+        for (var i = 0; i < 2; i++)
+        {
+            await producer.SendAsync(new(topic, i != index ? Key : oldKey is null ? null : "edited"u8.ToArray(), [1]) { Partition = 5 });
+        }
+
+        var file = Path.Join(console.DataFolder, $"{topic}.jsonl");
+        File.WriteAllText(file, (await _browser.Http.GetStringAsync($"export?topic={topic}")).Replace("edited", "customer-3"));
+        await InProcessCommands.RunAsync(["produce", topic, file, "-i", "jsonl", "--key", "customer-3", "--brokers", console.Brokers]);
+        Assert.Equal(["4", "5", "5", "5"], (await ExportAsync($"topic={topic}", "partition")).Order());
+    }
+
     private async Task<List<string>> ExportAsync(string query, string field) =>
     [
         .. (await _browser.Http.GetStringAsync($"export?{query}")).Split('\n', StringSplitOptions.RemoveEmptyEntries)

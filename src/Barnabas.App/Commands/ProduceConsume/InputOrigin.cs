@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
@@ -12,11 +13,18 @@ namespace Barnabas.App.Commands.ProduceConsume;
 /// </summary>
 internal sealed class InputOrigin(Admin admin, TopicInfo topic)
 {
+    private const int FetchBytes = 64 << 10;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
+    private readonly TopicReader _reader = new(admin, topic, readsCommitted: false, Timeout);
+
+    // The last fetch of each partition: the offsets that it covers, and the hashes of their keys.
+    private readonly Dictionary<int, (long Start, long End, Dictionary<long, ulong> Keys)> _fetched = [];
     private bool? _isTopic;
 
-    /// <summary>Returns whether a record returns to its partition. The first record that names the topic decides for all.</summary>
+    /// <summary>
+    /// Returns whether a record returns to its partition. The first record that names the topic decides for all whose keys are unchanged.
+    /// </summary>
     public async ValueTask<bool> IsOwnAsync(PlainRecord record, CancellationToken cancellationToken)
     {
         if (record.Topic != topic.Name || record.Partition < 0 || topic.Partitions.Count == 1)
@@ -34,10 +42,43 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             }
         }
 
-        return _isTopic.Value && record.Partition < topic.Partitions.Count;
+        return _isTopic.Value && record.Partition < topic.Partitions.Count
+            && !await HasNewKeyAsync(record, cancellationToken).ConfigureAwait(false);
     }
 
-    // The value is not compared, because a pipeline may have repaired it.
+    // A record that the topic no longer has counts as unchanged.
+    private async ValueTask<bool> HasNewKeyAsync(PlainRecord record, CancellationToken cancellationToken)
+    {
+        if (!_fetched.TryGetValue(record.Partition, out var fetched) || record.Offset < fetched.Start || record.Offset >= fetched.End)
+        {
+            fetched = await FetchKeysAsync(record.Partition, record.Offset, cancellationToken).ConfigureAwait(false);
+            _fetched[record.Partition] = fetched;
+        }
+
+        return fetched.Keys.TryGetValue(record.Offset, out var hash) && hash != XxHash64.HashToUInt64(record.Key);
+    }
+
+    private async Task<(long Start, long End, Dictionary<long, ulong> Keys)> FetchKeysAsync(
+        int partition, long offset, CancellationToken cancellationToken)
+    {
+        var log = (await _reader.GetRangesAsync([partition], cancellationToken).ConfigureAwait(false))[0];
+        var keys = new Dictionary<long, ulong>();
+        if (offset < log.Start || offset >= log.End)
+        {
+            return offset < log.Start ? (long.MinValue, log.Start, keys) : (log.End, long.MaxValue, keys);
+        }
+
+        using var batches = await _reader.FetchAsync(partition, offset, FetchBytes, cancellationToken).ConfigureAwait(false);
+        using var decoder = new BatchDecoder(static (_, _, _) => { });
+        var end = decoder.Read(batches, log with { Start = offset }, (in stored) =>
+        {
+            keys[stored.Offset] = XxHash64.HashToUInt64(stored.Key.Span);
+            return true;
+        });
+        return (offset, end, keys);
+    }
+
+    // A pipeline may have repaired either the value or the key.
     private async Task<bool> IsStoredAsync(PlainRecord record, CancellationToken cancellationToken)
     {
         if (record.Partition >= topic.Partitions.Count || record.Offset is < 0 or long.MaxValue)
@@ -47,14 +88,15 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
 
         try
         {
-            var reader = new TopicReader(admin, topic, readsCommitted: false, Timeout);
-            var logs = await reader.GetRangesAsync([record.Partition], cancellationToken).ConfigureAwait(false);
+            var logs = await _reader.GetRangesAsync([record.Partition], cancellationToken).ConfigureAwait(false);
             using var scan = new RecordScan(
-                reader,
+                _reader,
                 logs.Select(log => log with { Start = Math.Max(log.Start, record.Offset), End = Math.Min(log.End, record.Offset + 1) }),
                 new() { MaxFieldBytes = int.MaxValue });
             return await scan.ReadToEndAsync(cancellationToken).ConfigureAwait(false) is [{ Record: var stored }]
-                && stored.Key.AsSpan().SequenceEqual(record.Key) && (record.TimestampMs < 0 || record.TimestampMs == stored.TimestampMs);
+                && (record.TimestampMs < 0 || record.TimestampMs == stored.TimestampMs)
+                && (stored.Key.AsSpan().SequenceEqual(record.Key)
+                    || (record.TimestampMs >= 0 && stored.Value.AsSpan().SequenceEqual(record.Value)));
         }
         catch (BarnabasException)
         {

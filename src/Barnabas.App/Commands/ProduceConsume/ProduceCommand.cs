@@ -244,7 +244,7 @@ internal sealed class ProduceCommand
         var keepsPartition = needsPartition || !parsed.Has(_input);
         return (record, file, isOwn) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
         {
-            Partition = (keepsPartition || isOwn) && record.Partition >= 0 ? record.Partition
+            Partition = (keepsPartition || (isOwn && (record.Key is not null || key is null))) && record.Partition >= 0 ? record.Partition
                 : needsPartition ? throw file.Fail("the record has no partition number, which --keep-partitions needs") : partition,
             Timestamp = record.TimestampMs >= 0 ? DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs) : null,
             Headers = record.Headers.Count == 0 ? headers : [.. record.Headers, .. headers],
