@@ -97,7 +97,7 @@ internal static class TopicsTool
                 : $"The replication factor must be between 1 and {short.MaxValue} inclusive");
         }
 
-        InternalTopicGuard.CheckCreation(topic);
+        await InternalTopicGuard.CheckCreationAsync(admin, topic, cancellationToken).ConfigureAwait(false);
         try
         {
             await admin.Topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);

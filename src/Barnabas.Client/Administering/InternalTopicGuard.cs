@@ -35,6 +35,17 @@ internal static class InternalTopicGuard
         }
     }
 
+    /// <summary>Like <see cref="CheckCreation"/>, but accepts an existing topic, which the request does not change.</summary>
+    /// <inheritdoc cref="CheckNewPartitions" path="/exception"/>
+    public static async Task CheckCreationAsync(Admin admin, NewTopic topic, CancellationToken cancellationToken)
+    {
+        if (FindConsequence(topic.Name) is not null
+            && !(await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Any(existing => existing.Name == topic.Name))
+        {
+            CheckCreation(topic);
+        }
+    }
+
     /// <summary>Rejects a cleanup policy other than the one with which the brokers create the topic.</summary>
     /// <inheritdoc cref="CheckNewPartitions" path="/exception"/>
     public static void CheckConfig(ConfigResource resource, IReadOnlyDictionary<string, string?> changes)

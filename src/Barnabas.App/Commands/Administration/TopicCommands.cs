@@ -102,7 +102,7 @@ internal static class TopicCommands
             var settings = ParseConfigs(parsed.GetValue(configs));
             var topics = parsed.GetValue(names)!.Distinct()
                 .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings }).ToList();
-            topics.ForEach(InternalTopicGuard.CheckCreation);
+            await Task.WhenAll(topics.Select(topic => InternalTopicGuard.CheckCreationAsync(admin, topic, token))).ConfigureAwait(false);
             IReadOnlyList<AdminFailure> failures = [];
             try
             {

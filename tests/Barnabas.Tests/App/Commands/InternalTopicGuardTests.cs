@@ -95,6 +95,18 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
         await AssertUnchangedAsync();
     }
 
+    [Fact]
+    public async Task Conditional_creation_succeeds_only_for_an_internal_topic_that_exists()
+    {
+        foreach (var command in new[] { "topic create", "kafka-topics --create --topic" })
+        {
+            Assert.Equal(0, (await RunAsync($"{command} {Offsets} --if-not-exists")).Code);
+            Assert.Equal(1, (await RunAsync($"{command} __transaction_state --if-not-exists")).Code);
+        }
+
+        await AssertUnchangedAsync();
+    }
+
     private async Task AssertUnchangedAsync()
     {
         Assert.Single((await _console.Admin.Topics.DescribeAsync(Offsets)).Partitions);
