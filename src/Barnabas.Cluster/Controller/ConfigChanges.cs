@@ -6,6 +6,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 namespace Barnabas.Cluster.Controller;
 
@@ -90,11 +91,17 @@ public static class ConfigChanges
             return error;
         }
 
+        // A later drain must not restore the cordon that was saved by a reversed one.
+        if (resource.Kind == ConfigKind.Broker && values.GetValueOrDefault("cordoned.log.dirs") != "*")
+        {
+            values.Remove(DecommissionKeys.PreviousCordon);
+        }
+
         var before = decision.Count;
         var changesMinIsr = false;
-        var mirrorKeys = current.Entries.Select(entry => entry.Key)
-            .Where(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal));
-        foreach (var key in changes.Select(change => change.Key).Union(values.Keys).Union(mirrorKeys))
+        var managedKeys = current.Entries.Select(entry => entry.Key)
+            .Where(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal) || key == DecommissionKeys.PreviousCordon);
+        foreach (var key in changes.Select(change => change.Key).Union(values.Keys).Union(managedKeys))
         {
             var value = values.GetValueOrDefault(key);
             if (value != current.Find(key))

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Protocol;
 using Barnabas.Tests.WebConsole;
 using static Barnabas.Tests.App.Commands.OperatedCluster;
 
@@ -59,6 +60,8 @@ public sealed class MaintenanceTests : IAsyncLifetime
         Assert.Contains(reversal, (await InProcessCommands.RunAsync(["doctor", "-b", Brokers])).Output);
         await PrintedCommands.ApplyAllAsync(reversal, Brokers);
         await WaitForCordonAsync(path);
+        Assert.DoesNotContain(
+            await Admin.Configs.DescribeAsync(ConfigResource.Broker(3)), entry => entry.Name == DecommissionKeys.PreviousCordon);
 
         Task WaitForCordonAsync(string value) => UntilAsync(async () => (await Admin.Configs.DescribeAsync(ConfigResource.Broker(3)))
             .Any(entry => entry.Name == "cordoned.log.dirs" && entry.Value == value));
