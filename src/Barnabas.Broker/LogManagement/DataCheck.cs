@@ -92,6 +92,11 @@ public sealed class DataCheck(string path)
             yield break;
         }
 
+        foreach (var checkpoint in directory.MalformedCheckpoints)
+        {
+            yield return new DataProblem(checkpoint.Path, checkpoint.Error!, "rebuilds it");
+        }
+
         if (directory.HasJournal)
         {
             yield return new DataProblem(

@@ -121,6 +121,11 @@ internal sealed class StartupLogLoader(
                 directory.Health.Fail($"initializing {directory.Files.Path}", e);
             }
 
+            foreach (var checkpoint in directory.Files.MalformedCheckpoints)
+            {
+                dependencies.Log.Warn("recovery", $"{checkpoint.Error}; the file is ignored and will be rebuilt");
+            }
+
             foreach (var partition in directory.Files.Partitions.Where(partition => partition.Error is not null))
             {
                 ReportOffline(partition, partition.Error!);

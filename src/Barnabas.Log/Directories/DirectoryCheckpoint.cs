@@ -9,23 +9,40 @@ namespace Barnabas.Log.Directories;
 public sealed class DirectoryCheckpoint
 {
     private readonly IDisk _disk;
-    private readonly string _path;
     private readonly Dictionary<TopicPartition, long> _loaded;
 
+    /// <summary>Reads the file. A malformed file counts as empty, unless it has the log start offsets.</summary>
     internal DirectoryCheckpoint(IDisk disk, string path)
     {
-        (_disk, _path) = (disk, path);
-        _loaded = OffsetCheckpoint.Read(disk, path);
+        (_disk, Path) = (disk, path);
+        try
+        {
+            _loaded = OffsetCheckpoint.Read(disk, path);
+        }
+        catch (CorruptLogException e) when (path.EndsWith(OffsetCheckpoint.LogStarts, StringComparison.Ordinal))
+        {
+            throw new CorruptLogException(
+                $"{e.Message}. Repair the file, or delete it if records that DeleteRecords has removed may be delivered again", e);
+        }
+        catch (CorruptLogException e)
+        {
+            (_loaded, Error) = ([], e.Message);
+        }
     }
 
-    /// <summary>Whether the file had entries at startup.</summary>
-    public bool HadEntries => _loaded.Count > 0;
+    public string Path { get; }
+
+    /// <summary>Why the file was ignored at startup, or null.</summary>
+    public string? Error { get; }
+
+    /// <summary>Whether the file had entries at startup, including malformed ones.</summary>
+    public bool HadEntries => _loaded.Count > 0 || Error is not null;
 
     /// <summary>Returns the partition's offset as of startup, or null.</summary>
     public long? FindLoaded(TopicPartition partition) => _loaded.TryGetValue(partition, out var offset) ? offset : null;
 
     /// <summary>Replaces the file. Blocks.</summary>
-    public void Write(IEnumerable<PartitionOffset> offsets) => OffsetCheckpoint.Write(_disk, _path, offsets);
+    public void Write(IEnumerable<PartitionOffset> offsets) => OffsetCheckpoint.Write(_disk, Path, offsets);
 
     /// <summary>Removes the entries of all other partitions. Blocks.</summary>
     internal void Prune(IReadOnlySet<TopicPartition> partitions)

@@ -101,6 +101,10 @@ public sealed class LogDirectory : IDisposable
     /// <summary>The cleaner offsets, only of logs that have been compacted.</summary>
     public DirectoryCheckpoint CleanerOffsets { get; }
 
+    /// <summary>The checkpoints that were ignored at startup, because their files are malformed.</summary>
+    public IEnumerable<DirectoryCheckpoint> MalformedCheckpoints =>
+        new[] { RecoveryPoints, HighWatermarks, CleanerOffsets }.Where(checkpoint => checkpoint.Error is not null);
+
     /// <summary>The partition directories found at startup.</summary>
     public IReadOnlyList<PartitionDirectory> Partitions { get; }
 

@@ -42,7 +42,7 @@ public static class JournalFormat
 
     internal const int FileHeaderBytes = 20, FrameHeaderBytes = 16, FrameOverheadBytes = FrameHeaderBytes + 1;
     internal const int Version = 1;
-    private const string Suffix = ".journal";
+    internal const string Suffix = ".journal";
 
     // A frame never ends in zeros, so that a partial write does not become valid when a later write extends the file.
     private const byte FrameEnd = 0xA5;

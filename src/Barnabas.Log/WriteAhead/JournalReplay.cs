@@ -56,13 +56,16 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
         }
 
         var directory = Path.Join(logDirectory, JournalFormat.DirectoryName);
-        var entries = disk.List(directory);
-        if (entries.FirstOrDefault(entry => entry.IsDirectory || !JournalFormat.IsFileName(entry.Name)) is { } foreign)
+        var isJournalFile = disk.List(directory).ToLookup(entry => !entry.IsDirectory && JournalFormat.IsFileName(entry.Name));
+        foreach (var foreign in isJournalFile[false])
         {
-            throw new CorruptLogException($"{Path.Join(directory, foreign.Name)} is not a journal file; move it elsewhere");
+            var path = Path.Join(directory, foreign.Name);
+            _warnings.Add(MayHaveRecords(foreign, path)
+                ? throw new CorruptLogException($"{path} may be a renamed journal file; restore its name, or move it elsewhere")
+                : $"{path} is not a journal file, and is ignored; move it elsewhere, so that {directory} can be removed");
         }
 
-        var paths = entries.Select(entry => Path.Join(directory, entry.Name)).ToList();
+        var paths = isJournalFile[true].Select(entry => Path.Join(directory, entry.Name)).ToList();
         paths.ForEach(ReplayFile);
         WritePending();
         ReportMissing(directory);
@@ -82,6 +85,20 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             $"{target.Path} lost its end, which had not been flushed when the host went down; the {target.DroppedBytes} bytes that follow "
             + "it in the journal were not flushed either, and are dropped"));
         return new JournalReplayResult(_bytes, Targets.DistinctBy(target => Path.GetDirectoryName(target.Path)).Count(), _warnings);
+    }
+
+    // Only the name identifies a journal file that was compressed.
+    private bool MayHaveRecords(DiskEntry entry, string path)
+    {
+        var hasSuffix = entry.Name.Contains(JournalFormat.Suffix, StringComparison.Ordinal);
+        if (hasSuffix || entry.IsDirectory || entry.Length <= JournalFormat.FileHeaderBytes)
+        {
+            return hasSuffix;
+        }
+
+        using var file = disk.Open(path, FileOpen.Read);
+        Span<byte> header = stackalloc byte[JournalFormat.FileHeaderBytes];
+        return file.Read(header, 0) == header.Length && JournalFormat.ReadVersion(header) is not null;
     }
 
     private void ReplayFile(string path)

@@ -23,7 +23,7 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
         .Where(file => file.EndsWith(SegmentNames.ProducerSnapshot, StringComparison.Ordinal) && disk.FileExists(file))
         .ToDictionary(file => file, file => SmallFile.Read(disk, file), StringComparer.Ordinal);
 
-    private Dictionary<string, long>? _recoveryPoints;
+    private DirectoryCheckpoint? _recoveryPoints;
 
     /// <summary>The numbers of partitions that were opened and that were rejected with an error.</summary>
     public (int Opened, int Rejected) Logs { get; private set; }
@@ -252,8 +252,8 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
 
     private long GetRecoveryPoint(string folder)
     {
-        _recoveryPoints ??= OffsetCheckpoint.Read(disk, Path.Join(path, OffsetCheckpoint.RecoveryPoints))
-            .ToDictionary(point => point.Key.ToString(), point => point.Value);
-        return _recoveryPoints.GetValueOrDefault(Path.GetFileName(folder));
+        _recoveryPoints ??= new DirectoryCheckpoint(disk, Path.Join(path, OffsetCheckpoint.RecoveryPoints));
+        Assert.True(TopicPartition.TryParse(Path.GetFileName(folder), out var partition));
+        return _recoveryPoints.FindLoaded(partition) ?? 0;
     }
 }

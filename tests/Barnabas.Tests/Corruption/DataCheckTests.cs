@@ -91,7 +91,7 @@ public sealed class DataCheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData("recovery-point-offset-checkpoint"), InlineData($"{Metadata}/quorum-state")]
+    [InlineData("log-start-offset-checkpoint"), InlineData($"{Metadata}/quorum-state")]
     public async Task Startup_failure_is_reported_with_the_same_message(string name)
     {
         _opened = new OpenedDirectory(Clean);
@@ -99,6 +99,14 @@ public sealed class DataCheckTests : IDisposable
         var problem = Assert.Single(Check(""));
         Assert.Equal("fails and changes nothing", problem.Start);
         Assert.Equal(await _opened.GetStartupErrorAsync(), problem.Description);
+    }
+
+    [Fact]
+    public void Malformed_checkpoint_that_startup_ignores_is_reported()
+    {
+        _opened = new OpenedDirectory(Clean);
+        _opened.Write("replication-offset-checkpoint", "x");
+        Assert.Equal("rebuilds it", Assert.Single(Check("")).Start);
     }
 
     private List<DataProblem> Check(string name)

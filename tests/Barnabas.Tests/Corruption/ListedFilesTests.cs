@@ -73,10 +73,20 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("recovery-point-offset-checkpoint"), InlineData("replication-offset-checkpoint"), InlineData("log-start-offset-checkpoint")]
-    public async Task Malformed_checkpoint_fails_startup_with_its_path(string name)
+    [InlineData(Clean, "recovery-point"), InlineData(Killed, "recovery-point"), InlineData(Killed, "replication")]
+    [InlineData(Clean, "cleaner")]
+    public async Task Malformed_checkpoint_that_the_logs_can_replace_is_reported_and_ignored(string corpus, string kind)
     {
-        var directory = Unpack(Clean);
+        var (directory, name) = (Unpack(corpus), $"{kind}-offset-checkpoint");
+        directory.Write(name, "0\n2\nrolling 0 five\n");
+        Assert.Equal("", await directory.OpenAsync());
+        Assert.Contains(directory.At(name), directory.Log);
+    }
+
+    [Fact]
+    public async Task Malformed_log_start_checkpoint_fails_startup_with_its_path()
+    {
+        var (directory, name) = (Unpack(Clean), "log-start-offset-checkpoint");
         directory.Write(name, "0\n2\nrolling 0 five\n");
         Assert.Contains(directory.At(name), await directory.GetStartupErrorAsync());
     }

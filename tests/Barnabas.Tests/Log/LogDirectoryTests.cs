@@ -223,11 +223,11 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Malformed_checkpoint_is_an_IO_error()
+    public void Malformed_log_start_checkpoint_is_an_IO_error()
     {
         Format();
-        File.WriteAllText(_folder.At("replication-offset-checkpoint"), "0\n2\na 0 1\n");
-        Assert.Contains("replication-offset-checkpoint",
+        File.WriteAllText(_folder.At("log-start-offset-checkpoint"), "0\n2\na 0 1\n");
+        Assert.Contains("log-start-offset-checkpoint",
             Assert.ThrowsAny<IOException>(() => LogDirectory.Open(_disk, _folder.Path, Other)).Message);
         AssertUnlocked();
     }

@@ -115,6 +115,20 @@ public sealed class JournalReplayTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Foreign_file_is_kept_and_reported_but_a_renamed_journal_file_stops_the_replay()
+    {
+        var path = Path.Join(_fixture.JournalPath, "notes.txt");
+        File.Move(_file, path);
+        Assert.Contains(path, Assert.Throws<CorruptLogException>(() => _fixture.Replay()).Message);
+        File.Move(path, _file);
+
+        File.WriteAllText(path, new string('x', 100));
+        Assert.Contains(path, Assert.Single(_fixture.Replay()!.Warnings));
+        Assert.Equal([0, 1, 2, 3], _fixture.Recover(1).Offsets);
+        Assert.Equal([path], Directory.GetFiles(_fixture.JournalPath));
+    }
+
     public void Dispose() => _fixture.Dispose();
 
     private List<byte[]> ReadFrames(byte[] bytes)

@@ -276,7 +276,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     {
         await StartWithRecords();
         var (online, offline) = (ParsePartition(ListPartitions("a")[0]), ParsePartition(ListPartitions("b")[0]));
-        File.WriteAllText(_node.At("b/recovery-point-offset-checkpoint"), "0\nmany\n");
+        File.WriteAllText(_node.At("b/log-start-offset-checkpoint"), "0\nmany\n");
         await _node.Start();
         Assert.Equal([ErrorCode.None, ErrorCode.KafkaStorageError], Describe().Select(r => r.ErrorCode));
         Assert.Equal(1, EndOffset("t", online));
