@@ -199,13 +199,32 @@ public sealed class HistoryTests
         Assert.Single(capture.Query($"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'"));
     }
 
+    [Fact]
+    public async Task State_of_the_first_release_does_not_claim_the_only_slot_of_the_database()
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, Table);
+        await capture.StartAsync();
+        await capture.StopAsync();
+        await capture.DowngradeStateAsync();
+        var slot = $"theirs_{capture.Settings.Name}";
+        const string Slots = "FROM pg_replication_slots WHERE database = current_database()";
+        await Polling.Until(() => capture.Query($"SELECT 1 {Slots} AND active").Length == 0, () => Task.Delay(10));
+        capture.Query($"SELECT pg_drop_replication_slot(slot_name) {Slots}");
+        capture.Query($"SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')");
+        capture.Settings = capture.Settings with { Source = capture.Settings.Source with { Slot = slot } };
+
+        await capture.ControlAsync(control => control.DeleteAsync(capture.Source, execute: true, default));
+
+        Assert.Equal([slot], capture.Query($"SELECT slot_name {Slots}"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Delete_drops_a_named_slot_that_the_capture_created(bool isFromFirstRelease)
     {
         await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, Table);
-        var slot = $"mine_{capture.Settings.Name}";
+        var slot = $"{(isFromFirstRelease ? "barnabas" : "mine")}_{capture.Settings.Name}";
         capture.Settings = capture.Settings with { Source = capture.Settings.Source with { Slot = slot } };
         await capture.StartAsync();
         await capture.StopAsync();

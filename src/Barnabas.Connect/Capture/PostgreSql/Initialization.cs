@@ -39,16 +39,15 @@ internal sealed class Initialization(
                 || (await IdentifyAsync(cancellationToken)).SystemId == Encoding.ASCII.GetString(state.GetValueOrDefault(ServerKey, [])));
         }
 
-        // A first start creates its publication, then its slot, and then its state. It may have been interrupted.
-        bool ownsPublication = await new Publication(connection, settings, _scope).DropAsync(execute: false, cancellationToken);
-        if (state is null)
+        // A release without the entry created a slot, but source.slot may have changed since then.
+        if (state is not null)
         {
-            return ownsPublication && settings.Source.Slot is null;
+            return names.IsSlotDerived;
         }
 
-        // A release without the entry created a slot, but source.slot may have changed since then.
-        return names.IsSlotDerived || (ownsPublication && await connection.QueryValueAsync(
-            "SELECT count(*) FROM pg_replication_slots WHERE database = current_database() AND NOT temporary", cancellationToken) == "1");
+        // A first start creates its publication, then its slot, and then its state. It may have been interrupted.
+        return settings.Source.Slot is null
+            && await new Publication(connection, settings, _scope).DropAsync(execute: false, cancellationToken);
     }
 
     /// <summary>Returns the checkpoint of a first start, which continues from an existing slot.</summary>
