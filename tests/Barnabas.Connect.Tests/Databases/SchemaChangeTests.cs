@@ -126,6 +126,43 @@ public sealed class SchemaChangeTests
         Assert.Single(await capture.ReadAsync(), message => $"{message.Value!["type"]} {message.Value["table"]}" == "INSERT users");
     }
 
+    [Theory]
+    [InlineData(@".*\..*:$pk$")]
+    [InlineData(@".*\..*")]
+    public async Task Consumer_that_reads_the_partition_of_DDL_last_keeps_its_rows_in_an_online_schema_change(string hash)
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.MariaDb, Orders);
+        UseCanal(capture, new CanalRouting { Topic = "rows", PartitionsNum = 6, PartitionHash = hash });
+        await capture.StartAsync();
+        await capture.SyncAsync("""
+            CREATE TABLE _orders_gho LIKE orders; INSERT INTO _orders_gho SELECT * FROM orders;
+            RENAME TABLE orders TO _orders_del, _orders_gho TO orders; DROP TABLE _orders_del
+            """);
+
+        var messages = await capture.ReadAsync();
+        var kept = messages.OrderByDescending(message => message.Partition).Reverse()
+            .TakeWhile(message => $"{message.Value!["type"]}" is not ("RENAME" or "TRUNCATE"));
+        Assert.Equal(["1", "2"], Find([.. kept], "INSERT", "orders").Select(row => $"{row.Value!["data"]![0]!["id"]}").Distinct().Order());
+        Assert.DoesNotContain(messages, message => $"{message.Value}".Contains("_orders_"));
+        Assert.Contains($"omits the online schema change of {capture.Schema}.orders", capture.Warnings);
+    }
+
+    [Fact]
+    public async Task Working_tables_of_an_excluded_table_publish_nothing()
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.MariaDb, Orders);
+        capture.Select(excludedTables: "@.orders");
+        await capture.StartAsync();
+        await capture.SyncAsync("""
+            CREATE TABLE _orders_gho LIKE orders; ALTER TABLE _orders_gho ADD v int;
+            RENAME TABLE orders TO _orders_20260102030405_del, _orders_gho TO orders; CREATE TABLE __orders_new LIKE orders;
+            RENAME TABLE __orders_new TO lhmn_orders, lhmn_orders TO lhma_2026_01_02_03_04_05_678_orders;
+            CREATE TABLE __osc_new_orders LIKE orders
+            """);
+
+        Assert.All(await capture.ReadAsync(), message => Assert.Equal(capture.GetTopic("marker"), message.Topic));
+    }
+
     [Fact]
     public async Task Existing_table_is_read_although_the_stream_shows_a_conditional_creation()
     {

@@ -5,6 +5,7 @@ using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Snapshots;
 using Barnabas.Connect.Capture.MySql.Streaming;
 using Barnabas.Connect.Capture.MySql.Wire;
+using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 
@@ -48,7 +49,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
             _changed = new ChangedTables(settings with { Tables = columns.Filter }, _warnings);
             _context = new StreamContext(connector, _control, columns.Filter, _closing.Token)
             {
-                ServerId = probe.ServerId, Columns = columns, ChangedTables = _changed,
+                ServerId = probe.ServerId, Columns = columns, ChangedTables = _changed, Router = new Router(settings),
             };
             _stream = replicaId == 0
                 ? BinlogStream.StartFinite(connector.Open(_closing.Token), Position.ToSet())

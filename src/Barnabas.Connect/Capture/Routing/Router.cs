@@ -61,6 +61,10 @@ internal sealed class Router(CaptureSettings settings)
             ? Enumerable.Range(0, topic.Partitions)
             : [GetTablePartition(table)];
 
+    /// <summary>Returns true if consumers receive DDL among the rows of a table, but can receive rows in another partition.</summary>
+    public bool CanRowsOvertakeDdl(TableName table) => _rules is not null && settings.Format == CaptureFormat.Canal
+        && (_rules.FindHash(table) is { Columns: not null } ? GetPartitionCount(table) > 1 : GetTablePartition(table) != DdlPartition);
+
     private static string ToTopicName(string name, TableName table) => name.Length > MaxTopicLength || name is "." or ".."
         ? throw new ConnectException(
             $"The topic name '{name}' of {table} is invalid. Choose a name of at most {MaxTopicLength} characters other than '.' and '..'.")

@@ -69,7 +69,8 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         // One statement can move tables in a chain or a cycle, so only the final owner of each name matters.
         var origins = new Dictionary<TableName, TableName>();
         var vacated = new List<TableName>();
-        foreach (var (from, to) in pairs.Chunk(2).Select(pair => (pair[0], pair[1])))
+        var renames = pairs.Chunk(2).Select(pair => (pair[0], pair[1])).ToList();
+        foreach (var (from, to) in renames)
         {
             if (!origins.Remove(from, out var origin))
             {
@@ -77,6 +78,15 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
             }
 
             origins[to] = origin;
+        }
+
+        var omitted = origins.Where(entry => context.IsUnsafeSwap(entry.Value, entry.Key)).Select(entry => entry.Key).ToList();
+        omitted.ForEach(table => sink.Warn(
+            $"The capture omits the online schema change of {table}, because Canal's consumers could execute its rename after the later "
+            + "rows of other partitions, and lose these rows. If a consumer executes DDL, alter its table yourself. "
+            + $"The omitted rename is: {change.Sql}"));
+        foreach (var (from, to) in omitted.Count > 0 ? [] : renames)
+        {
             if (context.PublishesDdl(from) || context.PublishesDdl(to))
             {
                 Write(change, context.PublishesDdl(to) ? to : from, DdlKind.RenameTable);
@@ -89,7 +99,7 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
             layouts.MarkChanged(table);
             if (table != origin)
             {
-                var lacksRows = context.PublishesDdl(origin) && !context.IsCaptured(origin);
+                var lacksRows = omitted.Count == 0 && context.PublishesDdl(origin) && !context.IsCaptured(origin);
                 sink.RequestSnapshot(table, lacksRows ? SnapshotCause.WorkingTableDelivered : SnapshotCause.TableReplaced);
             }
         }

@@ -4,6 +4,7 @@ using Barnabas.Connect.Capture.MySql.Checks;
 using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Statements;
 using Barnabas.Connect.Capture.MySql.Wire;
+using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 
@@ -32,13 +33,20 @@ internal sealed class StreamContext(
 
     public required ChangedTables ChangedTables { get; init; }
 
+    public required Router Router { get; init; }
+
     /// <summary>The objects that existed when the session began.</summary>
     public IReadOnlyList<CatalogObject> InitialObjects { get; } = Catalog.ListObjects(session);
 
     public bool IsCaptured(TableName table) => Catalog.IsCaptured(Filter, table);
 
     /// <summary>Returns true if a table's DDL is published. Canal's consumers need that of working tables to apply a swap.</summary>
-    public bool PublishesDdl(TableName table) => IsCaptured(table) || Catalog.IsWorkingTable(Filter, table);
+    public bool PublishesDdl(TableName table) => IsCaptured(table) || (Catalog.IsWorkingTable(Filter, table)
+        && !(WorkingTables.FindOriginal(table) is { } original && (Filter.ExcludesTable(original) || Router.CanRowsOvertakeDdl(original))));
+
+    /// <summary>Returns true if a rename would give consumers an empty table, possibly after the rows that should refill it.</summary>
+    public bool IsUnsafeSwap(TableName from, TableName to) =>
+        Catalog.IsWorkingTable(Filter, from) && IsCaptured(to) && Router.CanRowsOvertakeDdl(to);
 
     /// <summary>Returns the meaning of a statement, with the tables in the spelling that table maps have.</summary>
     public Statement Parse(QueryEvent query)
