@@ -46,6 +46,64 @@ public sealed class RenameTests
         await AssertHiddenAsync(capture, "users");
     }
 
+    [Theory]
+    [InlineData(Engine.MariaDb)]
+    [InlineData(Engine.PostgreSql)]
+    public async Task Further_excluded_column_does_not_hide_a_rename(Engine engine)
+    {
+        static string Replace(string added) => $"""
+            CREATE TABLE _users_new (id int PRIMARY KEY, name text, pan text, {added});
+            INSERT INTO _users_new (id, name, pan) VALUES (1, 'a', {Secret}); DROP TABLE users; ALTER TABLE _users_new RENAME TO users
+            """;
+        await using var capture = await StartAsync(engine);
+        await capture.StopAsync();
+        capture.Select(excludedColumns: @".*\.(card|cvv)");
+        capture.Query(Replace("cvv text"));
+        Assert.Contains("users.pan", (await Assert.ThrowsAsync<ConnectException>(() => capture.ResetAsync("snapshot"))).Message);
+        Assert.Contains("users.pan", await capture.FailAsync());
+
+        capture.Select(excludedColumns: @".*\.(card|cvv|pan)");
+        await capture.StartAsync();
+        await capture.StopAsync();
+
+        // The settled rename does not put the columns of the next replacement in doubt.
+        capture.Query(Replace("cvv text, city int DEFAULT 7"));
+        await capture.StartAsync();
+        await AssertHiddenAsync(capture, "users");
+        await capture.AssertReplayAsync("users", "id", "city");
+    }
+
+    [Fact]
+    public async Task Rename_in_the_transaction_that_creates_a_table_stops_the_capture_if_an_entry_names_the_table()
+    {
+        await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, "");
+        capture.Select(excludedColumns: @"@\.unseen\.card,.*\.cvv");
+        await capture.StartAsync();
+        await capture.StopAsync();
+        capture.Query($"""
+            BEGIN; CREATE TABLE unseen (id serial PRIMARY KEY, name text NOT NULL DEFAULT '', card text DEFAULT '');
+            INSERT INTO unseen VALUES (2, 'b', {Secret}); ALTER TABLE unseen RENAME card TO pan; ALTER TABLE unseen ADD cvv text; COMMIT
+            """);
+        Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains("be in public.unseen.pan."));
+        Assert.Contains("be in public.unseen.pan.", await capture.FailAsync());
+
+        capture.Select(excludedColumns: @"@\.unseen\.card,.*\.cvv,@.unseen.pan");
+        await capture.StartAsync();
+        await AssertHiddenAsync(capture, "unseen");
+    }
+
+    [Fact]
+    public async Task Similar_table_that_no_entry_could_have_matched_does_not_stop_the_capture()
+    {
+        await using var capture = await StartAsync(Engine.PostgreSql);
+        await capture.StopAsync();
+        capture.Query("CREATE TABLE roles (id int PRIMARY KEY, name varchar(9))");
+        capture.Query("ALTER TABLE roles ADD label varchar(9); INSERT INTO roles VALUES (1, 'a', 'b')");
+        await capture.StartAsync();
+
+        await capture.AssertReplayAsync("roles", "id", "label");
+    }
+
     [Fact]
     public async Task Migration_that_drops_an_excluded_column_and_adds_another_does_not_stop_the_capture()
     {

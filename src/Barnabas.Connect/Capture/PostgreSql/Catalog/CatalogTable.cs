@@ -32,6 +32,9 @@ internal sealed record CatalogColumn(int Number, string Name, bool CanSelect, bo
     /// <summary>True if the column was added or changed after the transaction that created its table.</summary>
     public bool IsAlteredLater { get; init; }
 
+    /// <summary>True if the column may have been renamed after <c>CREATE TABLE</c>, even in the same transaction.</summary>
+    public bool IsAlteredByStatement { get; init; }
+
     /// <summary>The type, with its modifier.</summary>
     public string Type { get; init; } = "";
 }

@@ -147,6 +147,7 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
         : $"(SELECT {field} FROM pg_publication_rel WHERE prrelid = attrelid AND prpubid = {_publication})::{type}";
 
     // A table's row type and its system columns are created together with its columns, and the row type is renamed with the table.
+    // CREATE TABLE stores a default in a later command, which also updates the column.
     private async Task<ILookup<string, CatalogColumn>> ReadColumnsAsync(IEnumerable<uint> oids, CancellationToken cancellationToken) =>
         (await connection.QueryAsync(
             $"""
@@ -156,13 +157,16 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                     WHERE s.attrelid = a.attrelid AND s.attnum = -1
                         AND s.xmin = a.xmin AND s.cmin = a.cmin AND s.xmin = t.xmin AND s.cmin = t.cmin),
                 NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin),
-                format_type(atttypid, atttypmod)
+                format_type(atttypid, atttypmod),
+                NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin
+                    AND (s.cmin = a.cmin OR EXISTS (SELECT FROM pg_attrdef d
+                        WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum AND d.xmin = a.xmin AND d.cmin = a.cmin)))
             FROM pg_attribute a WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
             """, cancellationToken)).ToLookup(
             row => row[0],
             row => new CatalogColumn(int.Parse(row[1], provider: null), row[2], row[3] == "t", row[4] == "t", row[5] == "t")
             {
-                IsAltered = row[6] == "t", IsAlteredLater = row[7] == "t", Type = row[8],
+                IsAltered = row[6] == "t", IsAlteredLater = row[7] == "t", Type = row[8], IsAlteredByStatement = row[9] == "t",
             });
 
     private async Task<ILookup<string, (uint Oid, TableName Name)>> ReadAncestorsAsync(

@@ -150,6 +150,7 @@ internal sealed class KnownNames
                     table,
                     from entry in _entries
                     where entry.Value.Tables.Contains(table.Name) && entry.Value.Columns.Length > 0 && !own.Contains(entry.Key)
+                    orderby uint.Parse(entry.Key.AsSpan(Prefix.Length), provider: null) descending
                     select entry.Value.Columns.GroupBy(column => column.Number).Select(history => history.Last().Name).ToList());
             }
         }

@@ -32,14 +32,14 @@ internal sealed class NewTables
 
     /// <summary>Verifies a new table.</summary>
     /// <param name="table">The table.</param>
-    /// <param name="predecessors">The columns of the other tables that have had its name and an exclusion.</param>
+    /// <param name="predecessors">The columns of the other tables that have had its name and an exclusion, newest first.</param>
     /// <exception cref="ConnectException">The table may have excluded values.</exception>
     public void Accept(CatalogTable table, IEnumerable<List<string>> predecessors)
     {
         List<string> columns = [.. table.Columns.Select(column => column.Name)];
-        foreach (List<string> previous in predecessors)
+        foreach ((int index, List<string> previous) in predecessors.Index())
         {
-            UncertainExclusion.Compare(_filter, table.Name, previous, columns);
+            UncertainExclusion.Compare(_filter, table.Name, previous, columns, isSuperseded: index > 0);
         }
 
         foreach (CatalogColumn column in _oids.Contains($"{table.Oid}") ? [] : table.Columns.Where(column => column.IsAltered))
@@ -52,8 +52,13 @@ internal sealed class NewTables
         }
 
         // An entry that was written for this table may have lost its column.
-        List<string> changed = [.. table.Columns.Where(column => column.IsAlteredLater).Select(column => column.Name)];
-        if (!_oids.Contains($"{table.Oid}") && changed.Count > 0 && changed.TrueForAll(name => _filter.FindEntry(table.Name, name) is null)
+        List<string> changed =
+        [
+            .. from column in table.Columns
+               where column.IsAlteredByStatement && _filter.FindEntry(table.Name, column.Name) is null
+               select column.Name,
+        ];
+        if (!_oids.Contains($"{table.Oid}") && changed.Count > 0
             && _filter.ExcludedColumns.FirstOrDefault(entry => entry.Mentions(table.Name.Name) && IsUnused(entry)) is { } unused)
         {
             throw UncertainExclusion.CreateError(unused, table.Name, changed);
@@ -75,7 +80,7 @@ internal sealed class NewTables
 
     /// <summary>
     /// Returns the entry that excludes the column with the same position and type in another table. The new table must lack that name, and
-    /// have all published columns of the other table.
+    /// have all published columns of the other table. If the new table never had another name or parent, the entry must match its name.
     /// </summary>
     private NamePattern? FindDisplacedEntry(CatalogTable table, CatalogColumn column)
     {
@@ -86,7 +91,8 @@ internal sealed class NewTables
                 && (Has(other.Name) || _filter.FindEntry(origin.Name, other.Name) is not null))
             from pair in origin.Columns.Zip(table.Columns)
             where pair.Second == column && pair.First.Type == column.Type && !Has(pair.First.Name)
-            select _filter.FindEntry(origin.Name, pair.First.Name)).FirstOrDefault();
+            let name = table.Columns.All(other => other.IsAltered) ? origin.Name : table.Name
+            select _filter.FindEntry(name, pair.First.Name)).FirstOrDefault(entry => entry is not null);
     }
 
     private bool IsUnused(NamePattern entry) =>
