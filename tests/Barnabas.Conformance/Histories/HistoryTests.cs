@@ -54,7 +54,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         IsAllowedInClusters);
 
     // Frozen or partitioned nodes may act on stale state. See docs/internals/history.md.
-    private static bool IsAllowedInClusters(Anomaly anomaly) => anomaly.Kind switch
+    internal static bool IsAllowedInClusters(Anomaly anomaly) => anomaly.Kind switch
     {
         nameof(OffsetRegressions) => anomaly.Text.StartsWith("the end of", StringComparison.Ordinal)
             || anomaly.Text.StartsWith("the committed offset of copiers for", StringComparison.Ordinal),

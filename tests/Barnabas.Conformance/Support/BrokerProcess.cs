@@ -121,7 +121,7 @@ internal sealed class BrokerProcess : IDisposable
     public static BrokerProcess[] StartQuorum(
         int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, VirtualHosts? hosts = null,
         Func<int, string>? getDataFolder = null,
-        string? clusterId = null)
+        string? clusterId = null, Func<int, IReadOnlyDictionary<string, string>>? getNodeSettings = null)
     {
         var cluster = clusterId ?? NewClusterId();
         BrokerProcess[] brokers = [.. Enumerable.Range(1, count)
@@ -134,6 +134,10 @@ internal sealed class BrokerProcess : IDisposable
         {
             brokers[i]._settings["node.id"] = $"{i + 1}";
             brokers[i]._settings["controller.quorum.voters"] = voters;
+            foreach (var (key, value) in getNodeSettings?.Invoke(i + 1) ?? new Dictionary<string, string>())
+            {
+                brokers[i]._settings[key] = value;
+            }
         }
 
         return StartTogether(brokers);

@@ -1,0 +1,111 @@
+using System.Text;
+using Barnabas.Histories.Model;
+using Barnabas.Shared;
+using Confluent.Kafka;
+
+namespace Barnabas.Conformance.Histories.Mixed;
+
+/// <summary>An idempotent or transactional librdkafka producer that records its operations. Owned by one thread.</summary>
+internal sealed class RecordingProducer : IDisposable
+{
+    /// <summary>The header that identifies a tombstone. Other records have their name as their value.</summary>
+    public const string NameHeader = "name";
+
+    private readonly OperationLog _log;
+    private readonly IProducer<string, string?> _producer;
+    private readonly string _who;
+    private string _transaction = "";
+    private int _sends, _transactions;
+    private Task _call = Task.CompletedTask;
+
+    public RecordingProducer(OperationLog log, string bootstrap, string name, bool isTransactional, string group = "")
+    {
+        var transactionalId = isTransactional ? name : "";
+        (_log, _who) = (log, log.CreateName(name));
+        log.Add(new Entry { Op = Operation.Client, Who = _who, Idempotent = true, TransactionalId = transactionalId, Group = group });
+        _producer = new ProducerBuilder<string, string?>(RdkafkaSettings.CreateProducer(bootstrap, transactionalId))
+            .SetLogHandler((_, _) => { }).Build();
+    }
+
+    /// <summary>Takes over the transactional ID, which ends the open transaction of the previous instance.</summary>
+    public void Init() => Record(new Entry { Op = Operation.Init, Who = _who }, _producer.InitTransactions);
+
+    public void Begin()
+    {
+        _transaction = $"{_who}#{++_transactions}";
+        _producer.BeginTransaction();
+    }
+
+    /// <summary>Sends a record with a unique name, without waiting.</summary>
+    public void Send(string topic, int partition, string key, int paddingBytes = 0, bool isTombstone = false, string copyOf = "")
+    {
+        var send = new Entry
+        {
+            Op = Operation.Send, Who = _who, From = _log.NowUs, Result = Outcome.Unknown, Txn = _transaction,
+            Partition = $"{topic}-{partition}", Value = $"{_who}.{++_sends}", CopyOf = copyOf,
+        };
+        var message = new Message<string, string?>
+        {
+            Key = key, Value = isTombstone ? null : send.Value,
+            Headers = [isTombstone ? new Header(NameHeader, Encoding.UTF8.GetBytes(send.Value)) : new("padding", new byte[paddingBytes])],
+        };
+        _log.SetSend(send, key);
+
+        // librdkafka reports no offset if only the response to a later batch has acknowledged the record.
+        _producer.Produce(new TopicPartition(topic, partition), message, report => _log.SetSend(
+            report.Error.IsError || report.Offset.IsSpecial
+                ? send with { Error = report.Error.Reason }
+                : send with { Result = Outcome.Ok, Offset = report.Offset },
+            key));
+    }
+
+    /// <summary>Waits until every send has an outcome.</summary>
+    public void Flush() => Assert.Equal(0, _producer.Flush(Polling.Limit));
+
+    public void SendOffsets(string group, IReadOnlyList<TopicPartitionOffset> offsets, IConsumerGroupMetadata member) => Record(
+        new Entry
+        {
+            Op = Operation.Offsets, Who = _who, Txn = _transaction, Group = group,
+            Offsets = offsets.ToDictionary(each => RecordingConsumer.Format(each.TopicPartition), each => each.Offset.Value),
+        },
+        timeout => _producer.SendOffsetsToTransaction(offsets, member, timeout));
+
+    public void Commit() => Record(new Entry { Op = Operation.Commit, Who = _who, Txn = _transaction }, _producer.CommitTransaction);
+
+    public void Abort() => Record(new Entry { Op = Operation.Abort, Who = _who, Txn = _transaction }, _producer.AbortTransaction);
+
+    /// <summary>Closes the producer as soon as no call uses it.</summary>
+    public void Dispose()
+    {
+        if (_call.IsCompleted)
+        {
+            _producer.Dispose();
+        }
+        else
+        {
+            _ = _call.ContinueWith(_ => _producer.Dispose(), TaskScheduler.Default);
+        }
+    }
+
+    private void Record(Entry entry, Action<TimeSpan> call)
+    {
+        entry = entry with { From = _log.NowUs };
+        try
+        {
+            // After a broker's restart, librdkafka's SendOffsetsToTransaction can block far beyond its timeout.
+            _call = Task.Factory.StartNew(() => call(RdkafkaSettings.CallTimeout), TaskCreationOptions.LongRunning);
+            if (Task.WaitAny([_call], 2 * RdkafkaSettings.CallTimeout) < 0)
+            {
+                throw new KafkaException(new Error(ErrorCode.Local_TimedOut, $"the {entry.Op} call has ignored its timeout"));
+            }
+
+            _call.GetAwaiter().GetResult();
+            _log.Add(entry);
+        }
+        catch (KafkaException error)
+        {
+            _log.Add(entry with { Result = Outcome.Unknown, Error = error.Message });
+            throw;
+        }
+    }
+}

@@ -1,0 +1,185 @@
+using Barnabas.Base.Seams;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Histories.Model;
+
+namespace Barnabas.Conformance.Histories.Mixed;
+
+/// <summary>
+/// One round: it creates its topics and their mirror, runs the clients under faults and administration, checks the results, switches
+/// the clusters, and deletes the topics. Owned by the test's thread.
+/// </summary>
+internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, MixedCluster standby, RunMonitor monitor, string folder)
+{
+    private static readonly string[] Writers = ["writer-1", "writer-2"], Copiers = ["copier-1", "copier-2"];
+
+    private readonly OperationLog _log = new(monitor);
+    private readonly List<ClientThread> _clients = [];
+
+    /// <summary>Runs the round, whose faults end at the given time of the run, and returns its figures.</summary>
+    public string Run(FaultInjector faults, Randomness random, double endSeconds)
+    {
+        var delayed = new DelayedWorkload(primary.Bootstrap, topics, monitor, random.Split());
+        var shares = new ShareWorkload(primary, topics, monitor);
+        var administrator = new Administrator(topics, primary, standby, monitor, random.Split(), Path.Combine(folder, "plan.json"));
+        CreateTopics();
+        shares.Configure();
+        using var shareClient = new ClientThread("share consumer", monitor, shares.Consume);
+        try
+        {
+            StartClients(random, delayed);
+            InjectFaults(faults.CreateCycle(), administrator.CreateCycle(), random, endSeconds);
+            WaitForActivity(delayed);
+            StopClients();
+            delayed.WaitUntilReleased(primary);
+            shares.WaitUntilFinished();
+            ClientThread.Stop(shareClient);
+
+            monitor.Note("checking");
+            var logs = CompareReplicas();
+            var coverage = HistoryCheck.Run(_log, primary, topics);
+            Assert.True(coverage is { Copies: > 0, Read: > 0, ReadAny: > 0 }, $"insufficient coverage: {coverage}");
+            DeletionCheck.Run(_log, primary, topics, administrator.Trimmed);
+            var events = FinalRead.Read(primary, isCommitted: true, topics.Events);
+            var figures = $"{coverage}; {delayed.Check(events)} delayed records released, {delayed.TimelyCancels} cancelled; "
+                + $"{shares.Check(events)} records finished by the share group";
+            new MirrorSwitch(topics, primary, standby, monitor, Path.Combine(folder, "saved.jsonl")).Run(logs, delayed);
+            DeleteTopics(primary);
+            DeleteTopics(standby);
+            return figures;
+        }
+        catch
+        {
+            _clients.ForEach(client => client.Dispose());
+            _log.Save(Path.Combine(folder, "operations.jsonl"));
+            throw;
+        }
+    }
+
+    private void CreateTopics()
+    {
+        primary.WaitUntilReplicated();
+        standby.WaitUntilReplicated();
+        primary.Change(async admin =>
+        {
+            var existing = (await admin.Topics.ListAsync().ConfigureAwait(false)).Select(topic => topic.Name);
+            if (topics.Define().ExceptBy(existing, topic => topic.Name).ToList() is { Count: > 0 } missing)
+            {
+                await admin.Topics.CreateAsync(missing).ConfigureAwait(false);
+            }
+        });
+        monitor.Until(() => primary.Nodes.All(node => topics.Partitions.All(
+            partition => node.LogDirectories.Any(directory => Directory.Exists(Path.Combine(directory, $"{partition}"))))));
+        standby.Run("mirror", "create", topics.Mirror, "--from", primary.Bootstrap, "--topics", topics.Pattern, "--replace");
+    }
+
+    private void StartClients(Randomness random, DelayedWorkload delayed)
+    {
+        var bootstrap = primary.Bootstrap;
+        Array.ForEach(Writers, name => Start(name, new Writer(_log, bootstrap, topics, random.Split(), name).WriteTransactions));
+        Array.ForEach(Copiers, name => Start(name, new Copier(_log, bootstrap, topics, random.Split(), name).Copy));
+        Start("idempotent", new Writer(_log, bootstrap, topics, random.Split(), "idempotent").WriteIdempotently);
+        Start("rereader", new Rereader(_log, bootstrap, topics, random.Split()).Read);
+        Start("scheduler", delayed.Write);
+
+        void Start(string name, Action<ClientThread> runInstance) => _clients.Add(new ClientThread(name, monitor, runInstance));
+    }
+
+    // Each step runs an administrative action concurrently with a fault. A slow host gets more time, so that each kind occurs.
+    private void InjectFaults(ShuffledCycle<Action> faults, ShuffledCycle<Action> actions, Randomness random, double endSeconds)
+    {
+        var nodes = new ShuffledCycle<MixedNode>(random, primary.Nodes);
+        var hasReadDisk = false;
+        for (var step = 0; step < Math.Max(faults.Count, actions.Count) || monitor.Seconds < endSeconds; step++)
+        {
+            // The clients make progress between two faults, however long they need to recover.
+            var commits = _log.Count(Operation.Commit);
+            monitor.Until(() => _log.Count(Operation.Commit) >= commits + 8);
+            var node = nodes.Next();
+            monitor.Note($"evicting the segments of {node.Name}");
+            if (ColdReader.EvictAndRead(primary, node, topics))
+            {
+                hasReadDisk = true;
+                monitor.Count("cold read of all partitions");
+            }
+
+            var administration = Task.Factory.StartNew(actions.Next(), TaskCreationOptions.LongRunning);
+            Thread.Sleep(random.Next(random.Chance(0.5) ? 100 : 1_000));
+            faults.Next()();
+            administration.GetAwaiter().GetResult();
+            primary.WaitUntilReplicated();
+            monitor.Note("all replicas are in sync");
+        }
+
+        Assert.True(hasReadDisk || !ColdReader.IsObservable(folder), "no node has read an evicted segment from its disk");
+    }
+
+    // A feature that never becomes active fails the round with a timeout.
+    private void WaitForActivity(DelayedWorkload delayed)
+    {
+        monitor.Until(() => _log.Count(Operation.Abort) > 0 && _log.Count(Operation.Offsets) > 0 && delayed.TimelyCancels > 0);
+        foreach (var node in primary.Nodes)
+        {
+            monitor.Until(() => node.AssertHealthy()["barnabas_log_journal_bytes"] > 1_000, $"records in the journal of {node.Name}");
+            monitor.Until(() => node.AssertHealthy()["barnabas_log_file_reopens_total"] > 0, $"the descriptor limit of {node.Name}");
+        }
+
+        foreach (var partition in RoundTopics.GetPartitions(topics.Keyed))
+        {
+            monitor.Until(
+                () => primary.ReadReplica(primary.Nodes[0], partition) is var log && log.RecordCount < log.End - log.Start,
+                $"the compaction of {partition}");
+        }
+
+        monitor.Until(() => RoundTopics.GetPartitions(topics.Aged).All(partition => primary.GetStartOffset(partition) > 0), "retention");
+    }
+
+    private void StopClients()
+    {
+        // Otherwise, a slow host would have no records left to compare.
+        primary.Change(admin => admin.Configs.SetAsync(
+            ConfigResource.Topic(topics.Aged), new Dictionary<string, string?> { ["retention.ms"] = "-1" }));
+        monitor.Note("stopping the clients");
+        ClientThread.Stop(_clients);
+        var fenced = 0;
+        List<ClientThread> successors = [.. Writers.Concat(Copiers).Select(name => new ClientThread(name, monitor, thread =>
+        {
+            using var producer = new RecordingProducer(_log, primary.Bootstrap, name, isTransactional: true);
+            producer.Init();
+            Interlocked.Increment(ref fenced);
+            thread.Pause(Timeout.Infinite);
+        }))];
+        _clients.AddRange(successors);
+        monitor.Until(() => Volatile.Read(ref fenced) == successors.Count, "the end of all transactions");
+        ClientThread.Stop(successors);
+    }
+
+    private Dictionary<TopicPartition, ReplicaLog> CompareReplicas() => topics.Partitions.ToDictionary(partition => partition, partition =>
+    {
+        var logs = primary.Nodes.Select(node => primary.ReadReplica(node, partition)).ToList();
+        foreach (var other in logs.Skip(1))
+        {
+            ReplicaCheck.AssertIdentical(logs[0], other, isCompacted: partition.Topic == topics.Keyed);
+            ReplicaCheck.AssertSameEpochs(logs[0], other);
+        }
+
+        return logs[0];
+    });
+
+    private void DeleteTopics(MixedCluster cluster)
+    {
+        cluster.Run("mirror", "delete", topics.Mirror, "--execute");
+        cluster.Change(async admin =>
+        {
+            var existing = (await admin.Topics.ListAsync().ConfigureAwait(false)).Select(topic => topic.Name);
+            foreach (var topic in topics.Names.Intersect(existing))
+            {
+                await admin.Topics.DeleteAsync(topic).ConfigureAwait(false);
+            }
+        });
+        var directories = cluster.Nodes.SelectMany(node => node.LogDirectories);
+        monitor.Until(
+            () => !directories.Any(directory => topics.Names.Any(topic => Directory.EnumerateDirectories(directory, $"{topic}-*").Any())),
+            "the deletion of the round's directories");
+    }
+}

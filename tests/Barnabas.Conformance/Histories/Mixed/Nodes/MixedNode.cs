@@ -1,0 +1,174 @@
+using System.Globalization;
+using Barnabas.Conformance.Support;
+using Barnabas.Shared;
+
+namespace Barnabas.Conformance.Histories.Mixed;
+
+/// <summary>
+/// One node through all its restarts. It samples the process every second, and fails the run if the process exits without an injected
+/// cause. One thread stops and starts it; any thread may read its figures.
+/// </summary>
+internal sealed class MixedNode : IDisposable
+{
+    /// <summary>The descriptors that an idle node may have beyond its first sample: its limit of segments, and its peers.</summary>
+    private const int IdleDescriptorAllowance = 60;
+
+    /// <summary>About three times what the clients, the peers and the background jobs need.</summary>
+    private const int MaxDescriptors = 500;
+
+    private const int PrintedLogLines = 60;
+
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Polling.Limit };
+
+    private readonly Lock _lock = new();
+    private readonly List<ProcessUsage> _lifetimes = [];
+    private readonly RunMonitor _monitor;
+    private readonly Timer _sampler;
+    private readonly int _httpPort;
+    private readonly string _logFile;
+    private bool _isRunning;
+
+    public MixedNode(string name, int id, BrokerProcess broker, int httpPort, RunMonitor monitor)
+    {
+        (Name, Id, Broker, _httpPort, _monitor) = (name, id, broker, httpPort, monitor);
+        _logFile = $"{broker.DataFolder}.txt";
+        BeginLifetime();
+        _sampler = new Timer(_ => Sample(), null, 1_000, 1_000);
+    }
+
+    public string Name { get; }
+
+    public int Id { get; }
+
+    public BrokerProcess Broker { get; }
+
+    public string[] LogDirectories => GetLogDirectories(Broker.DataFolder);
+
+    /// <summary>The bytes that the current process has read from the disk.</summary>
+    public long DiskReadBytes => ProcessUsage.ReadField($"/proc/{Broker.Process.Id}/io", "read_bytes");
+
+    public static string[] GetLogDirectories(string dataFolder) => [Path.Combine(dataFolder, "a"), Path.Combine(dataFolder, "b")];
+
+    /// <summary>Ends the process with SIGTERM or SIGKILL. Its counters end with it, so they are checked first.</summary>
+    public void Stop(bool isClean)
+    {
+        AssertHealthy();
+        lock (_lock)
+        {
+            Sample();
+            _isRunning = false;
+        }
+
+        if (isClean)
+        {
+            var code = Broker.Terminate();
+            Assert.True(code == 0, $"{Name} exited with {code} after SIGTERM");
+        }
+        else
+        {
+            Broker.Kill();
+        }
+    }
+
+    public void Start()
+    {
+        SaveLog();
+        Broker.Start();
+        BeginLifetime();
+    }
+
+    /// <summary>Returns the sum of each metric over its labels. Fails if the metrics report a failure.</summary>
+    public Dictionary<string, double> AssertHealthy()
+    {
+        Sample();
+        _monitor.ThrowIfFailed();
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{_httpPort}/metrics");
+        request.Headers.ConnectionClose = true;
+        using var response = Http.Send(request).EnsureSuccessStatusCode();
+        using var page = new StreamReader(response.Content.ReadAsStream());
+        var metrics = page.ReadToEnd().Split('\n').Where(line => line.Length > 0 && line[0] != '#')
+            .GroupBy(line => line[..line.IndexOfAny(['{', ' '])], line => line[line.LastIndexOf(' ')..])
+            .ToDictionary(values => values.Key, values => values.Sum(value => double.Parse(value, CultureInfo.InvariantCulture)));
+        foreach (var name in (string[])["barnabas_contained_failures_total", "kafka_log_logmanager_offlinelogdirectorycount"])
+        {
+            Assert.True(metrics[name] == 0, $"{name} of {Name} is {metrics[name]}");
+        }
+
+        Assert.True(metrics.GetValueOrDefault("barnabas_mirror_failed") == 0, $"a mirror topic of {Name} has failed");
+        return metrics;
+    }
+
+    /// <summary>Waits until the idle node has closed the descriptors of a round. The limit is the same after every round.</summary>
+    public void AssertDescriptorsReleased()
+    {
+        var usage = _lifetimes[^1];
+        var limit = usage.FirstDescriptors + IdleDescriptorAllowance;
+        try
+        {
+            _monitor.Until(() =>
+            {
+                Sample();
+                return usage.Descriptors <= limit;
+            });
+        }
+        catch (TimeoutException)
+        {
+            Assert.Fail($"the idle {Name} has {usage.Descriptors} descriptors, but the limit is {limit}:\n{usage.DescribeDescriptors()}");
+        }
+    }
+
+    public string DescribeUsage() => $"{Name} {_lifetimes[^1].ResidentMiB} MiB, {_lifetimes[^1].Descriptors} descriptors";
+
+    public string DescribeLifetimes() => string.Join('\n', _lifetimes.Select(usage => $"  {Name}, {usage}"));
+
+    /// <summary>Appends the output of the current process to the node's log file, and returns the end of that file.</summary>
+    public string SaveLog()
+    {
+        File.AppendAllText(_logFile, $"--- process {_lifetimes.Count}\n{Broker.Process.Output}{Broker.Process.Errors}");
+        return string.Join('\n', File.ReadLines(_logFile).TakeLast(PrintedLogLines));
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isRunning = false;
+        }
+
+        _sampler.Dispose();
+        Broker.Dispose();
+    }
+
+    private void BeginLifetime()
+    {
+        lock (_lock)
+        {
+            _lifetimes.Add(new ProcessUsage(Broker.Process.Id, _monitor.Seconds));
+            _isRunning = true;
+            Sample();
+        }
+    }
+
+    private void Sample()
+    {
+        lock (_lock)
+        {
+            if (!_isRunning)
+            {
+                return;
+            }
+
+            try
+            {
+                Assert.False(Broker.Process.HasExited, $"{Name} exited without an injected cause");
+                var usage = _lifetimes[^1];
+                usage.Sample(_monitor.Seconds);
+                Assert.True(usage.Descriptors <= MaxDescriptors, $"{Name} has {usage.Descriptors} open descriptors");
+            }
+            catch (Exception error)
+            {
+                _monitor.Fail(error);
+            }
+        }
+    }
+}
