@@ -93,6 +93,20 @@ public sealed class LogView
     public (long BaseOffset, long EndOffset, int SizeBytes)[] ListSealedSegments() =>
         [.. Segments[..^1].Select((segment, index) => (segment.BaseOffset, GetNextOffset(index), segment.SizeBytes))];
 
+    /// <summary>Returns the end offset of the last sealed segment that has no timestamp after the given one, or 0.</summary>
+    public long FindSealedEndOffset(long maxTimestampMs)
+    {
+        for (var index = Segments.Length - 2; index >= 0; index--)
+        {
+            if (Segments[index].MaxTimestampMs <= maxTimestampMs)
+            {
+                return GetNextOffset(index);
+            }
+        }
+
+        return 0;
+    }
+
     /// <summary>
     /// Returns whether the high watermark has reached the start of the given leader epoch. Until then, the high watermark can be lower than
     /// the one that a previous leader reported. Also returns false for a view from an earlier epoch.

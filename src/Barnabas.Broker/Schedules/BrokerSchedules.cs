@@ -24,7 +24,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
     private readonly long _nameSeed;
     private SchedulerDependencies? _dependencies;
     private BrokerConnections? _connections;
-    private long _memoryBytes;
+    private long _memoryBytes, _trimDelayMs;
 
     /// <summary>Call it before the first log is opened.</summary>
     /// <param name="broker">The broker's components.</param>
@@ -53,7 +53,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
                 return;
             }
 
-            ReadMemoryBudget();
+            ReadSettings();
             if (delta.ChangedTopics.Count > 0 || delta.ChangedConfigs.Count > 0 || delta.BrokersChanged)
             {
                 var schedulers = _schedulers.ToArray();
@@ -84,7 +84,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
 
     private SchedulerDependencies CreateDependencies()
     {
-        ReadMemoryBudget();
+        ReadSettings();
         _connections = _createConnections();
 
         // The partitions share one clock, so that a partition that arrives after a jump does not trust it.
@@ -107,6 +107,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             GetTrustedMs = GetTrustedMs,
             NameSeed = _nameSeed,
             TrimIntervalMs = Math.Min(MaxTrimIntervalMs, _broker.Config.Logs.RetentionCheckIntervalMs),
+            GetTrimDelayMs = () => Volatile.Read(ref _trimDelayMs),
             FindDestination = new DestinationCache(_broker.Quorum.Publisher, _broker.Live).Find,
             Send = new ReleaseWriter(_broker.Config.NodeId, _broker.Logs.Replicas.Table, _connections, _broker.Traffic).Write,
             FindMirroredReleases = new MirroredReleases(_broker.Config.NodeId, _broker.Logs.Replicas.Table, _connections, replays).Find,
@@ -115,5 +116,9 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
         };
     }
 
-    private void ReadMemoryBudget() => Volatile.Write(ref _memoryBytes, _broker.Live.Broker.Long("barnabas.schedule.memory.bytes"));
+    private void ReadSettings()
+    {
+        Volatile.Write(ref _memoryBytes, _broker.Live.Broker.Long("barnabas.schedule.memory.bytes"));
+        Volatile.Write(ref _trimDelayMs, _broker.Live.Broker.Long("barnabas.schedule.trim.delay.ms"));
+    }
 }

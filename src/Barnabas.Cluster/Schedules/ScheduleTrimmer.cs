@@ -11,7 +11,7 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
 {
     // The original offsets of the records to copy, in descending order.
     private readonly List<long> _survivors = [];
-    private long _planAtUs = leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs), _plannedEndOffset = -1;
+    private long _planAtUs = leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs), _plannedEndOffset = -1, _plannedExpiredOffset;
     private ScheduleState? _plannedState;
     private Deletion? _deletion;
     private bool _hasCopied;
@@ -85,12 +85,16 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
             loader.StartReplay();
         }
 
-        if (endOffset == _plannedEndOffset && state == _plannedState)
+        // The leader does not know its mirrors, and a mirror fails if it misses a record. Recent segments therefore stay.
+        var delayMs = leader.Dependencies.GetTrimDelayMs();
+        var expiredOffset = view.FindSealedEndOffset(delayMs == 0 ? long.MaxValue : leader.Clock.NowMs - delayMs);
+        if (endOffset == _plannedEndOffset && expiredOffset == _plannedExpiredOffset && state == _plannedState)
         {
             return;
         }
 
-        var plan = TrimPlan.Create(state, view);
+        var plan = TrimPlan.Create(state, view, expiredOffset);
+        _plannedExpiredOffset = expiredOffset;
         (_plannedEndOffset, _plannedState) = (plan.CarryOffset > plan.FreeOffset ? -1 : endOffset, state);
         if (plan.FreeOffset > view.LogStartOffset)
         {

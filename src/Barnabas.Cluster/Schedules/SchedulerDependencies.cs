@@ -27,6 +27,9 @@ public sealed record SchedulerDependencies
     /// <summary>The time between two searches for a log prefix to delete, in milliseconds.</summary>
     public required long TrimIntervalMs { get; init; }
 
+    /// <summary>Returns how long a segment stays after its last append, in milliseconds.</summary>
+    public required Func<long> GetTrimDelayMs { get; init; }
+
     /// <summary>Returns the current metadata of a topic, or null if it does not exist or cannot receive released records.</summary>
     public required Func<string, ScheduleDestination?> FindDestination { get; init; }
 

@@ -14,14 +14,14 @@ internal readonly record struct TrimPlan(long FreeOffset, long CarryOffset)
     public const int CopyOverheadBytes = 96;
 
     /// <summary>
-    /// Plans the trimming of the sealed segments. The prefix to copy is the one that frees the most bytes beyond those it writes, so less
-    /// than half of it is live. Takes time proportional to the number of entries. The state must have no open release.
+    /// Plans the trimming of the sealed segments below <paramref name="expiredOffset"/>. The prefix to copy is the one that frees the
+    /// most bytes beyond those it writes, so less than half of it is live. Takes time proportional to the number of entries. The state
+    /// must have no open release.
     /// </summary>
-    public static TrimPlan Create(ScheduleState state, LogView view)
+    public static TrimPlan Create(ScheduleState state, LogView view, long expiredOffset)
     {
         var segments = view.ListSealedSegments();
-        var limit = Math.Min(
-            Math.Min(segments is [.., var last] ? last.EndOffset : 0, state.Waiting.CompleteBelowOffset), state.Transactions.FirstOffset);
+        var limit = Math.Min(Math.Min(expiredOffset, state.Waiting.CompleteBelowOffset), state.Transactions.FirstOffset);
         if (limit <= view.LogStartOffset)
         {
             return new TrimPlan(view.LogStartOffset, view.LogStartOffset);

@@ -96,8 +96,13 @@ public sealed class ScheduleListingTests
     [Trait("Category", "Slow")]
     public async Task Each_record_is_listed_once_although_the_log_is_trimmed_meanwhile(int maxWaiting)
     {
-        await using var broker = await EmbeddedBroker.StartAsync(
-            new() { Config = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "50" } });
+        await using var broker = await EmbeddedBroker.StartAsync(new()
+        {
+            Config = new Dictionary<string, string>
+            {
+                ["log.retention.check.interval.ms"] = "50", ["barnabas.schedule.trim.delay.ms"] = "0",
+            },
+        });
         await using var admin = Admins.To(broker.Port);
         await admin.Topics.CreateAsync(new NewTopic(Target));
         await admin.Topics.CreateAsync(new NewTopic(Topic)

@@ -26,6 +26,7 @@ public sealed class ScheduleProcessTests(ITestOutputHelper output)
         ["broker.session.timeout.ms"] = "3000",
         ["broker.heartbeat.interval.ms"] = "500",
         ["leader.imbalance.check.interval.seconds"] = "1",
+        ["barnabas.schedule.trim.delay.ms"] = "0",
         ["barnabas.schedule.memory.bytes"] = "32768",
         ["log.roll.ms"] = "3000",
         ["log.initial.task.delay.ms"] = "0",

@@ -47,6 +47,7 @@ internal sealed record FeaturePlan
             ["barnabas.log.journal.cache.bytes"] = $"{Pick(SimJournal.CacheBytes, 1 << 20)}",
             ["barnabas.log.journal.checkpoint.ms"] = $"{Pick(SimJournal.CheckpointMs, 2_000, 30_000)}",
             ["barnabas.flush.on.ack"] = Pick("false", "false", "false", "true"),
+            ["barnabas.schedule.trim.delay.ms"] = "0",
             ["barnabas.schedule.memory.bytes"] = $"{ScheduleEntryBytes * Pick(48, 96, 100_000)}",
             ["replica.alter.log.dirs.io.max.bytes.per.second"] = $"{MaxValueBytes * Pick(10L, 30, 100, 1_000_000)}",
             ["replica.fetch.max.bytes"] = $"{Pick(MaxValueBytes * 4, 1 << 20)}",

@@ -114,7 +114,8 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
     {
         if (leader.State is { OpenRelease: null } state && (!awaitsCommit || state.NextOffset == leader.Replica.View.HighWatermark))
         {
-            leader.Replica.DeleteRecords(TrimPlan.Create(state, leader.Replica.View).FreeOffset);
+            var view = leader.Replica.View;
+            leader.Replica.DeleteRecords(TrimPlan.Create(state, view, view.FindSealedEndOffset(long.MaxValue)).FreeOffset);
         }
     }
 

@@ -30,6 +30,7 @@ internal sealed class ScheduleWorld
         var kind = (seed % 4) switch { 1 => ClusterKind.DedicatedControllers, 3 => ClusterKind.DynamicQuorum, _ => ClusterKind.Combined };
         Cluster = new WholeClusterWorld(seed, cutsPowerOfAll: false, kind, settings: new Dictionary<string, string>
         {
+            ["barnabas.schedule.trim.delay.ms"] = "0",
             ["barnabas.schedule.memory.bytes"] = $"{EntryBytes * (seed % 3) switch { 0 => 48, 1 => 96, _ => 100_000 }}",
             ["log.retention.check.interval.ms"] = "200",
             ["transaction.max.timeout.ms"] = Format(ClusterProducer.TimeoutMs),

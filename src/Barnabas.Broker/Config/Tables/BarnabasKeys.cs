@@ -24,6 +24,8 @@ internal static class BarnabasKeys
             The interval at which the shared journal's records are moved to their segments.
         barnabas.schedule.memory.bytes | long | 134217728 | cluster-wide | [1,...]
             The memory for the indexes of all schedule partitions on a broker. Records that do not fit are read from the log later.
+        barnabas.schedule.trim.delay.ms | long | 900000 | cluster-wide | [0,...]
+            How long a schedule topic keeps a record after its append, even if it was released. A mirror fails if it lags longer.
         barnabas.replica.catchup.max.partitions | int | 4 | read-only | [1,...]
             The maximum number of lagging partitions that catch up concurrently from one leader. Internal topics are exempt.
         barnabas.replica.catchup.backoff.ratio | int | 2 | read-only | [0,...,100]

@@ -12,7 +12,8 @@ public sealed class MirroredScheduleTests : MirroredClusters
 {
     private const string Later = "orders.later", Hour = "barnabas.delay.ms=3600000";
 
-    protected override KeyValuePair<string, string>[] Settings => [new("log.retention.check.interval.ms", "100")];
+    protected override KeyValuePair<string, string>[] Settings =>
+        [new("log.retention.check.interval.ms", "100"), new("barnabas.schedule.trim.delay.ms", "0")];
 
     private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
 
