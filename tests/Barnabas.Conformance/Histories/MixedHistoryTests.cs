@@ -1,6 +1,8 @@
 using System.Globalization;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Histories.Mixed;
+using Barnabas.Conformance.Histories.Mixed.Actions;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 using Xunit.Abstractions;
@@ -30,9 +32,9 @@ public sealed class MixedHistoryTests(ITestOutputHelper output)
     private void Run(string folder, ulong seed)
     {
         var random = new Randomness(seed);
-        var monitor = new RunMonitor();
+        var monitor = new RunMonitor(Path.Combine(folder, "timeline.txt"));
         var settings = MixedSettings.Create(random);
-        output.WriteLine($"seed {seed}");
+        Report($"seed {seed}");
         using var primary = new MixedCluster("primary", 3, folder, settings, monitor);
         using var standby = new MixedCluster("standby", 1, folder, settings, monitor);
         MixedNode[] nodes = [.. primary.Nodes, .. standby.Nodes];
@@ -42,10 +44,10 @@ public sealed class MixedHistoryTests(ITestOutputHelper output)
             for (var number = 1; number == 1 || monitor.Seconds < Seconds; number++)
             {
                 var round = new MixedRound(new RoundTopics(number), primary, standby, monitor, folder);
-                output.WriteLine($"round {number}: {round.Run(faults, random, Math.Min(Seconds, monitor.Seconds + RoundSeconds))}");
+                Report($"round {number}: {round.Run(faults, random, Math.Min(Seconds, monitor.Seconds + RoundSeconds))}");
                 Array.ForEach(nodes, node => node.AssertHealthy());
                 Array.ForEach(nodes, node => node.AssertDescriptorsReleased());
-                output.WriteLine($"  idle at {monitor.Seconds:F0} s: {string.Join("; ", nodes.Select(node => node.DescribeUsage()))}");
+                Report($"  idle at {monitor.Seconds:F0} s: {string.Join("; ", nodes.Select(node => node.DescribeUsage()))}");
             }
 
             monitor.ThrowIfFailed();
@@ -62,6 +64,12 @@ public sealed class MixedHistoryTests(ITestOutputHelper output)
             monitor.Fail(new OperationCanceledException("the run has ended"));
             output.WriteLine("first/peak/last figures of each process:");
             Array.ForEach(nodes, node => output.WriteLine(node.DescribeLifetimes()));
+        }
+
+        void Report(string text)
+        {
+            output.WriteLine(text);
+            monitor.Note(text);
         }
     }
 }

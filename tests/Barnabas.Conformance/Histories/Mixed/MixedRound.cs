@@ -1,6 +1,10 @@
 using Barnabas.Base.Seams;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Conformance.Histories.Mixed.Actions;
+using Barnabas.Conformance.Histories.Mixed.Checks;
+using Barnabas.Conformance.Histories.Mixed.Clients;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Histories.Model;
 
 namespace Barnabas.Conformance.Histories.Mixed;
@@ -27,11 +31,14 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
         using var shareClient = new ClientThread("share consumer", monitor, shares.Consume);
         try
         {
+            delayed.SendDistantRecords();
             StartClients(random, delayed);
             InjectFaults(faults.CreateCycle(), administrator.CreateCycle(), random, endSeconds);
             WaitForActivity(delayed);
             StopClients();
+            delayed.CancelDistantRecords(primary, standby);
             delayed.WaitUntilReleased(primary);
+            monitor.Note("waiting for the share group");
             shares.WaitUntilFinished();
             ClientThread.Stop(shareClient);
 
@@ -109,9 +116,21 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
             administration.GetAwaiter().GetResult();
             primary.WaitUntilReplicated();
             monitor.Note("all replicas are in sync");
+            WaitUntilMirrored();
         }
 
         Assert.True(hasReadDisk || !ColdReader.IsObservable(folder), "no node has read an evicted segment from its disk");
+    }
+
+    // The mirror must recover from each fault. The wait also keeps consecutive outages from adding up to more than the retention.
+    private void WaitUntilMirrored()
+    {
+        foreach (var (partition, end) in primary.Call(admin => admin.Topics.GetEndOffsetsAsync(topics.Partitions)))
+        {
+            monitor.Until(() => standby.GetEndOffset(partition) >= end, $"the mirror of {partition}");
+        }
+
+        monitor.Note("the mirror has caught up");
     }
 
     // A feature that never becomes active fails the round with a timeout.
@@ -131,7 +150,10 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
                 $"the compaction of {partition}");
         }
 
-        monitor.Until(() => RoundTopics.GetPartitions(topics.Aged).All(partition => primary.GetStartOffset(partition) > 0), "retention");
+        foreach (var partition in RoundTopics.GetPartitions(topics.Aged, topics.Later))
+        {
+            monitor.Until(() => primary.GetStartOffset(partition) > 0, $"the deletion of old records of {partition}");
+        }
     }
 
     private void StopClients()

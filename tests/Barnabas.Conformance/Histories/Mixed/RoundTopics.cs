@@ -8,7 +8,10 @@ internal sealed class RoundTopics(int round)
 {
     public const int PartitionCount = 2;
 
-    /// <summary>The retention of <see cref="Aged"/>. It exceeds every outage of the mirror, which fails if it misses a record.</summary>
+    /// <summary>
+    /// The retention of <see cref="Aged"/> and the trim delay of <see cref="Later"/>. It exceeds every outage of the mirror, which fails if
+    /// it misses a record.
+    /// </summary>
     public const int RetentionMs = 45_000;
 
     /// <summary>The topic of the history, which is also the target of <see cref="Later"/> and the share group's queue.</summary>
@@ -46,9 +49,7 @@ internal sealed class RoundTopics(int round)
         Define(Copies, ("internal.segment.bytes", "20000"), ("barnabas.flush.on.ack", "true")),
         Define(Keyed, ("internal.segment.bytes", "8000"), ("cleanup.policy", "compact,delete"), ("min.cleanable.dirty.ratio", "0.01")),
         Define(Aged, ("internal.segment.bytes", "8000"), ("retention.ms", $"{RetentionMs}")),
-
-        // The broker trims a schedule topic's closed segments regardless of a lagging mirror, which then fails. No segment closes here.
-        Define(Later, ("barnabas.schedule.target", Events), ("segment.ms", "3600000")),
+        Define(Later, ("barnabas.schedule.target", Events), ("segment.ms", "2000")),
     ];
 
     private static NewTopic Define(string name, params (string Key, string Value)[] configs) =>

@@ -6,12 +6,13 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Histories.Mixed;
 
 /// <summary>The clock, the timeline and the first failure of a run. A failure on any thread ends every wait. Safe for any thread.</summary>
-internal sealed class RunMonitor
+/// <param name="timelineFile">The file that receives each event immediately, so that it shows the progress of a long run.</param>
+internal sealed class RunMonitor(string timelineFile)
 {
     private const int PollMs = 100, PrintedEvents = 150;
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
-    private readonly ConcurrentQueue<string> _timeline = new();
+    private readonly Lock _timelineLock = new();
     private readonly ConcurrentDictionary<string, int> _counts = new();
     private Exception? _failure;
     private string _lastEvent = "";
@@ -24,9 +25,13 @@ internal sealed class RunMonitor
     /// <summary>Adds an event to the timeline, unless it repeats the previous event, as a retry does.</summary>
     public void Note(string text)
     {
-        if (Interlocked.Exchange(ref _lastEvent, text) != text)
+        lock (_timelineLock)
         {
-            _timeline.Enqueue($"{DateTime.UtcNow:HH:mm:ss.fff} {Seconds,7:F1} s  {text}");
+            if (text != _lastEvent)
+            {
+                _lastEvent = text;
+                File.AppendAllText(timelineFile, $"{DateTime.UtcNow:HH:mm:ss.fff} {Seconds,7:F1} s  {text}\n");
+            }
         }
     }
 
@@ -55,7 +60,13 @@ internal sealed class RunMonitor
         },
         description);
 
-    public string DescribeTimeline() => string.Join('\n', _timeline.TakeLast(PrintedEvents));
+    public string DescribeTimeline()
+    {
+        lock (_timelineLock)
+        {
+            return string.Join('\n', File.ReadLines(timelineFile).TakeLast(PrintedEvents));
+        }
+    }
 
     public string DescribeCounts() => string.Join(", ", _counts.OrderBy(each => each.Key).Select(each => $"{each.Key}: {each.Value}"));
 }

@@ -2,8 +2,9 @@ using System.Text.Json;
 using Barnabas.Base.Seams;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Actions;
 
 /// <summary>
 /// Administers the topics of a round while faults occur. An action returns only after its effect is visible. One thread at a time uses it.

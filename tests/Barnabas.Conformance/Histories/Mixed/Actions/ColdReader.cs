@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
+using Barnabas.Conformance.Histories.Mixed.Checks;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Microsoft.Win32.SafeHandles;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Actions;
 
 /// <summary>Evicts a node's segments from the page cache, and verifies that the node still serves the same records. Stateless.</summary>
 internal static partial class ColdReader

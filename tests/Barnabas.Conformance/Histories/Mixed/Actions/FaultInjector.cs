@@ -1,7 +1,8 @@
 using Barnabas.Base.Seams;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Support;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Actions;
 
 /// <summary>Kills, restarts and pauses nodes. Each fault has ended when its call returns. Owned by the test's thread.</summary>
 /// <param name="primary">The cluster of the clients.</param>

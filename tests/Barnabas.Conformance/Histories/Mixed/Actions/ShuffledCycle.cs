@@ -1,6 +1,6 @@
 using Barnabas.Base.Seams;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Actions;
 
 /// <summary>Returns all items in a random order, and then again in another order, so that chance omits no item. Not thread-safe.</summary>
 internal sealed class ShuffledCycle<T>(Randomness random, params T[] items)

@@ -1,7 +1,9 @@
 using Barnabas.Client;
+using Barnabas.Conformance.Histories.Mixed.Clients;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Histories.Model;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>
 /// Checks the topics with compaction, retention and DeleteRecords, which the history checker does not model. A committed record is stored

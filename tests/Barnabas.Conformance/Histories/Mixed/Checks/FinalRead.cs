@@ -1,9 +1,11 @@
 using System.Text;
+using Barnabas.Conformance.Histories.Mixed.Clients;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Shared;
 using Confluent.Kafka;
 using Partition = Barnabas.Client.TopicPartition;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>A record as librdkafka has read it.</summary>
 internal sealed record FinalRecord(long Offset, string Key, string Name, long TimestampMs);

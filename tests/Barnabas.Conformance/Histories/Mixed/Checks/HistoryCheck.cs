@@ -1,7 +1,9 @@
+using Barnabas.Conformance.Histories.Mixed.Clients;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Histories.Checks;
 using Barnabas.Histories.Model;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>Completes the history of the topics that keep all their records, and runs the history checker on it. Stateless.</summary>
 internal static class HistoryCheck

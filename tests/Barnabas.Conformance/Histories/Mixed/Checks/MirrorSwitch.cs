@@ -1,7 +1,9 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Conformance.Histories.Mixed.Clients;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>Promotes the standby, fails back, and switches to the primary again, and checks each step. Owned by one round.</summary>
 internal sealed class MirrorSwitch(RoundTopics topics, MixedCluster primary, MixedCluster standby, RunMonitor monitor, string savedFile)

@@ -1,4 +1,4 @@
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>Compares two logs of a partition in the range that both have. Each log is cleaned separately. Stateless.</summary>
 internal static class ReplicaCheck

@@ -2,11 +2,12 @@ using System.Security.Cryptography;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Client;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
 /// <summary>The contents of one replica, as its node serves them to a consumer. Immutable after it has been read.</summary>
 internal sealed class ReplicaLog(string name, long start, long end)

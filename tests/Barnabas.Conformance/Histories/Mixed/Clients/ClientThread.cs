@@ -1,6 +1,6 @@
 using Confluent.Kafka;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Runs instances of a client one after another on a dedicated thread. Owned by one round.</summary>
 internal sealed class ClientThread : IDisposable

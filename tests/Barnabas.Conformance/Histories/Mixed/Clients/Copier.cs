@@ -1,7 +1,7 @@
 using Barnabas.Base.Seams;
 using Confluent.Kafka;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Copies committed records in a group, and commits its offsets in the same transaction. Owned by one thread.</summary>
 internal sealed class Copier(OperationLog log, string bootstrap, RoundTopics topics, Randomness random, string name)

@@ -1,7 +1,9 @@
 using Barnabas.Base.Seams;
+using Barnabas.Conformance.Histories.Mixed.Checks;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Schedules;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Schedules and cancels delayed records, and checks their releases. Owned by its client thread, and then by the round.</summary>
 internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunMonitor monitor, Randomness random)
@@ -10,9 +12,10 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
     public const string WaitingPrefix = Prefix + "waiting-";
 
     private const string Prefix = "delayed-";
-    private const int WaitingMs = 6_000;
+    private const int WaitingMs = 6_000, DistantMs = 86_400_000;
 
     private readonly Dictionary<string, (long NotBeforeMs, int MinReleases, int MaxReleases)> _expected = [];
+    private readonly List<string> _distant = [];
     private int _timelyCancels;
 
     /// <summary>The number of cancels that were acknowledged before the due time. Any thread may read it.</summary>
@@ -50,6 +53,36 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
         }
     }
 
+    /// <summary>Schedules records that never become due. They start the log, so the broker must carry them before it can trim.</summary>
+    public void SendDistantRecords()
+    {
+        using var producer = TextProducer.Create(TextProducer.Rdkafka, bootstrap, topics.Later);
+        for (var i = 0; i < 8; i++)
+        {
+            _distant.Add(Schedule(producer, $"{Prefix}distant-", DistantMs));
+        }
+
+        Flush(producer);
+    }
+
+    /// <summary>Requires that each cluster still lists each distant record once, and then cancels those records.</summary>
+    public void CancelDistantRecords(params MixedCluster[] clusters)
+    {
+        foreach (var lines in clusters.Select(cluster => List(cluster).Split('\n')))
+        {
+            _distant.ForEach(name => Assert.Single(lines, line => line.Contains($"\"{name}\"", StringComparison.Ordinal)));
+        }
+
+        using var producer = TextProducer.Create(TextProducer.Rdkafka, bootstrap, topics.Later);
+        foreach (var name in _distant)
+        {
+            producer.Send(name, "cancel", "barnabas.action=cancel");
+            _expected[name] = (_expected[name].NotBeforeMs, 0, 0);
+        }
+
+        Flush(producer);
+    }
+
     /// <summary>Schedules records that are due after the promotion, unless the host is slow.</summary>
     public void SendWaitingRecords()
     {
@@ -63,8 +96,7 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
     }
 
     /// <summary>Waits until the cluster's schedule topic lists no record.</summary>
-    public void WaitUntilReleased(MixedCluster cluster) =>
-        monitor.Until(() => cluster.Run("schedule", "list", topics.Later, "-o", "jsonl").Length == 0);
+    public void WaitUntilReleased(MixedCluster cluster) => monitor.Until(() => List(cluster).Length == 0);
 
     /// <summary>Requires that each record was released once and not early, unless it was cancelled. Returns the releases.</summary>
     public int Check(List<FinalRead> target)
@@ -89,6 +121,8 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
         producer.Flush();
         Assert.Empty(producer.Failures);
     }
+
+    private string List(MixedCluster cluster) => cluster.Run("schedule", "list", topics.Later, "-o", "jsonl");
 
     private string Schedule(TextProducer producer, string prefix, int delayMs)
     {

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Barnabas.Histories.Model;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>The operations of a round's clients. Safe for any thread.</summary>
 internal sealed class OperationLog(RunMonitor monitor)
@@ -16,6 +16,8 @@ internal sealed class OperationLog(RunMonitor monitor)
     private readonly ConcurrentQueue<Entry> _entries = new();
     private readonly ConcurrentDictionary<string, (Entry Entry, string Key)> _sends = new();
     private int _instances;
+
+    public RunMonitor Monitor => monitor;
 
     public long NowUs => monitor.NowUs;
 

@@ -1,6 +1,6 @@
 using Confluent.Kafka;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Creates the settings of librdkafka clients, which reconnect soon after a fault. Stateless.</summary>
 internal static class RdkafkaSettings

@@ -1,7 +1,7 @@
 using Barnabas.Histories.Model;
 using Confluent.Kafka;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>A librdkafka consumer that records its operations, without the released delayed records. Owned by one thread.</summary>
 internal sealed class RecordingConsumer : IDisposable

@@ -3,7 +3,7 @@ using Barnabas.Histories.Model;
 using Barnabas.Shared;
 using Confluent.Kafka;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>An idempotent or transactional librdkafka producer that records its operations. Owned by one thread.</summary>
 internal sealed class RecordingProducer : IDisposable
@@ -24,7 +24,15 @@ internal sealed class RecordingProducer : IDisposable
         (_log, _who) = (log, log.CreateName(name));
         log.Add(new Entry { Op = Operation.Client, Who = _who, Idempotent = true, TransactionalId = transactionalId, Group = group });
         _producer = new ProducerBuilder<string, string?>(RdkafkaSettings.CreateProducer(bootstrap, transactionalId))
-            .SetLogHandler((_, _) => { }).Build();
+            .SetLogHandler((_, _) => { })
+            .SetErrorHandler((_, error) =>
+            {
+                if (error.IsFatal)
+                {
+                    log.Monitor.Note($"{_who} has failed: {error.Reason}");
+                }
+            })
+            .Build();
     }
 
     /// <summary>Takes over the transactional ID, which ends the open transaction of the previous instance.</summary>
@@ -92,7 +100,8 @@ internal sealed class RecordingProducer : IDisposable
         entry = entry with { From = _log.NowUs };
         try
         {
-            // After a broker's restart, librdkafka's SendOffsetsToTransaction can block far beyond its timeout.
+            // SendOffsetsToTransaction hangs, and ignores its timeout, if the cached group coordinator has been missing from the metadata:
+            // https://github.com/confluentinc/librdkafka/issues/5511 and https://github.com/confluentinc/librdkafka/issues/5456.
             _call = Task.Factory.StartNew(() => call(RdkafkaSettings.CallTimeout), TaskCreationOptions.LongRunning);
             if (Task.WaitAny([_call], 2 * RdkafkaSettings.CallTimeout) < 0)
             {

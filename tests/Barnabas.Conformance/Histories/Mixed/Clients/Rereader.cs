@@ -1,7 +1,7 @@
 using Barnabas.Base.Seams;
 using Confluent.Kafka;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Follows the history's topic from an earlier offset, so that it also reads evicted segments. Owned by one thread.</summary>
 internal sealed class Rereader(OperationLog log, string bootstrap, RoundTopics topics, Randomness random)

@@ -1,7 +1,9 @@
 using Barnabas.Client.Administering;
+using Barnabas.Conformance.Histories.Mixed.Checks;
+using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Shares;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Consumes in a share group, and checks the deliveries. Owned by its client thread, then by the round.</summary>
 internal sealed class ShareWorkload(MixedCluster cluster, RoundTopics topics, RunMonitor monitor)

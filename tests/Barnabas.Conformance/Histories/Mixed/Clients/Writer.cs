@@ -1,6 +1,6 @@
 using Barnabas.Base.Seams;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Clients;
 
 /// <summary>Writes to the history's topic, the compacted topic and the topic with retention. Owned by one client thread.</summary>
 internal sealed class Writer(OperationLog log, string bootstrap, RoundTopics topics, Randomness random, string name)

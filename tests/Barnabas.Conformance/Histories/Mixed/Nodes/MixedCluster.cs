@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
 using Barnabas.Client;
+using Barnabas.Conformance.Histories.Mixed.Checks;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 
 /// <summary>
 /// The nodes of one cluster, each with two log directories. Its calls and commands are retried, because a fault may interrupt them. Safe

@@ -2,7 +2,7 @@ using System.Globalization;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 
 /// <summary>
 /// One node through all its restarts. It samples the process every second, and fails the run if the process exits without an injected

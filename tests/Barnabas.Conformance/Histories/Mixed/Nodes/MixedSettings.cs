@@ -1,7 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 
 /// <summary>Creates the settings of the nodes: short timeouts, and tiny caches and limits. Stateless.</summary>
 internal static class MixedSettings
@@ -17,6 +17,7 @@ internal static class MixedSettings
             ["barnabas.log.journal.checkpoint.ms"] = Pick(700, 5_000),
             ["barnabas.log.max.open.files"] = Pick(4, 12),
             ["barnabas.schedule.memory.bytes"] = Pick(4_608, 32_768),
+            ["barnabas.schedule.trim.delay.ms"] = $"{RoundTopics.RetentionMs}",
             ["replica.fetch.max.bytes"] = Pick(8_000, 1 << 20),
             ["auto.create.topics.enable"] = "false",
             ["broker.heartbeat.interval.ms"] = "500",

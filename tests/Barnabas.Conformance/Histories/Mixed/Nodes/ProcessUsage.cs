@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Barnabas.Conformance.Histories.Mixed;
+namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 
 /// <summary>The resident memory and the open descriptors of one process during its lifetime. Not thread-safe.</summary>
 internal sealed class ProcessUsage(int processId, double startSeconds)
