@@ -157,6 +157,12 @@ public sealed class LogCopy : IDisposable
         _log.Close();
     }
 
+    /// <summary>
+    /// Passes the producers' recent batches to the completed copy after it has been reopened. Its snapshot has only each producer's last
+    /// batch, but a producer retries all batches that were waiting for their acknowledgement when the leader moved.
+    /// </summary>
+    public void PassRecentBatches(PartitionLog reopened) => reopened.Producers.TakeEarlierBatches(_log.Producers);
+
     /// <summary>Releases the buffer. The caller remains responsible for closing the log.</summary>
     public void Dispose() => _buffer.Release();
 

@@ -69,6 +69,15 @@ internal sealed class ProducerEntry(long producerId)
         _count = (byte)Math.Min(_count + 1, MaxEarlierBatches + 1);
     }
 
+    /// <summary>Takes the earlier batches from a closed log's entry, if both entries end with the same batch.</summary>
+    internal void TakeEarlierBatches(ProducerEntry closed)
+    {
+        if (_count > 0 && closed._count > _count && closed.Epoch == Epoch && closed._last.LastOffset == _last.LastOffset)
+        {
+            (_earlier, _count, _next) = (closed._earlier, closed._count, closed._next);
+        }
+    }
+
     /// <summary>Finds a cached batch with exactly these sequence numbers.</summary>
     internal bool TryFind(int baseSequence, int lastSequence, out ProducerBatch found)
     {

@@ -21,6 +21,15 @@ internal sealed class ProducerStates
 
     internal IEnumerable<ProducerEntry> Entries => _entries.Values;
 
+    /// <summary>Takes the batches that a snapshot omits from the state with which this log was closed.</summary>
+    internal void TakeEarlierBatches(ProducerStates closed)
+    {
+        foreach (var entry in closed.Entries)
+        {
+            _entries.GetValueOrDefault(entry.ProducerId)?.TakeEarlierBatches(entry);
+        }
+    }
+
     /// <summary>
     /// Validates a batch that has a producer ID, without changing any state. If the batch is already in the log, returns NONE and sets
     /// <paramref name="duplicate"/>. <paramref name="batch"/> is read only for markers.

@@ -43,6 +43,26 @@ public sealed class LogCopyTests : IDisposable
     }
 
     [Fact]
+    public void Reopened_copy_recognizes_retries_of_the_last_five_batches()
+    {
+        for (var i = 0; i < 20; i++)
+        {
+            _source.Append(3, At(i * 3));
+        }
+
+        using var copy = new LogCopy(_target.Open().Log, _source.Log.View);
+        CopyAll(copy);
+        copy.Complete(_source.Log.View);
+        Assert.Equal(1, Assert.Single(Reopened(start: 0, end: 60).Log.Producers.Entries).Count);
+
+        copy.PassRecentBatches(_target.Log);
+        Assert.All([45, 48, 51, 54, 57, 60, 48], sequence => Assert.Equal(sequence, _target.Append(3, At(sequence)).BaseOffset));
+        Assert.Equal(63, _target.Log.LogEndOffset);
+
+        static BatchOptions At(int sequence) => new() { ProducerId = 9, ProducerEpoch = 0, BaseSequence = sequence };
+    }
+
+    [Fact]
     public void Copy_restarts_when_the_log_start_passes_it()
     {
         AppendMany(_source, 10, epoch: 0);

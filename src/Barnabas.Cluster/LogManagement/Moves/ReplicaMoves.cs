@@ -199,6 +199,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         {
             move.Copy.Complete(last);
             log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs).Log;
+            move.Copy.PassRecentBatches(log);
         });
         if (!isDone)
         {
