@@ -178,6 +178,20 @@ public sealed class RecordFidelityTests(TestConsole console) : IDisposable
         Assert.Equal(["4", "5", "5", "5"], (await ExportAsync($"topic={topic}", "partition")).Order());
     }
 
+    [Fact]
+    public async Task Imported_record_whose_offset_was_reused_returns_to_its_partition()
+    {
+        var topic = await console.CreateTopicAsync(6);
+        await using var producer = console.CreateProducer();
+        await producer.SendAsync(new(topic, Key, [1]) { Partition = 5 });
+        var file = Path.Join(console.DataFolder, $"{topic}.jsonl");
+        var lost = $$"""{"topic":"{{topic}}","partition":5,"offset":1,"time":"2020-01-01T00:00:00.000Z","key":"customer-3","value":"v"}""";
+        File.WriteAllText(file, await _browser.Http.GetStringAsync($"export?topic={topic}") + lost);
+        await producer.SendAsync(new(topic, "other"u8.ToArray(), [2]) { Partition = 5 });
+        await InProcessCommands.RunAsync(["produce", topic, file, "-i", "jsonl", "--brokers", console.Brokers]);
+        Assert.Equal(["5", "5", "5", "5"], await ExportAsync($"topic={topic}", "partition"));
+    }
+
     private async Task<List<string>> ExportAsync(string query, string field) =>
     [
         .. (await _browser.Http.GetStringAsync($"export?{query}")).Split('\n', StringSplitOptions.RemoveEmptyEntries)

@@ -19,7 +19,7 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
     private readonly TopicReader _reader = new(admin, topic, readsCommitted: false, Timeout);
 
     // The last fetch of each partition: the offsets that it covers, and the hashes of their keys.
-    private readonly Dictionary<int, (long Start, long End, Dictionary<long, ulong> Keys)> _fetched = [];
+    private readonly Dictionary<int, (long Start, long End, Dictionary<long, StoredKey> Keys)> _fetched = [];
     private bool? _isTopic;
 
     /// <summary>
@@ -46,7 +46,7 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             && !await HasNewKeyAsync(record, cancellationToken).ConfigureAwait(false);
     }
 
-    // A record that the topic no longer has counts as unchanged.
+    // A record that the topic no longer has counts as unchanged. Another timestamp shows that a truncation has freed its offset.
     private async ValueTask<bool> HasNewKeyAsync(PlainRecord record, CancellationToken cancellationToken)
     {
         if (!_fetched.TryGetValue(record.Partition, out var fetched) || record.Offset < fetched.Start || record.Offset >= fetched.End)
@@ -55,14 +55,15 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             _fetched[record.Partition] = fetched;
         }
 
-        return fetched.Keys.TryGetValue(record.Offset, out var hash) && hash != XxHash64.HashToUInt64(record.Key);
+        return fetched.Keys.TryGetValue(record.Offset, out var key) && key.Hash != XxHash64.HashToUInt64(record.Key)
+            && (record.TimestampMs < 0 || record.TimestampMs == key.TimestampMs);
     }
 
-    private async Task<(long Start, long End, Dictionary<long, ulong> Keys)> FetchKeysAsync(
+    private async Task<(long Start, long End, Dictionary<long, StoredKey> Keys)> FetchKeysAsync(
         int partition, long offset, CancellationToken cancellationToken)
     {
         var log = (await _reader.GetRangesAsync([partition], cancellationToken).ConfigureAwait(false))[0];
-        var keys = new Dictionary<long, ulong>();
+        var keys = new Dictionary<long, StoredKey>();
         if (offset < log.Start || offset >= log.End)
         {
             return offset < log.Start ? (long.MinValue, log.Start, keys) : (log.End, long.MaxValue, keys);
@@ -72,7 +73,7 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
         using var decoder = new BatchDecoder(static (_, _, _) => { });
         var end = decoder.Read(batches, log with { Start = offset }, (in stored) =>
         {
-            keys[stored.Offset] = XxHash64.HashToUInt64(stored.Key.Span);
+            keys[stored.Offset] = new StoredKey(XxHash64.HashToUInt64(stored.Key.Span), stored.TimestampMs);
             return true;
         });
         return (offset, end, keys);
@@ -104,4 +105,6 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             return false;
         }
     }
+
+    private readonly record struct StoredKey(ulong Hash, long TimestampMs);
 }
