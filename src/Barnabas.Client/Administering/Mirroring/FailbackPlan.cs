@@ -58,7 +58,8 @@ internal sealed record FailbackTopic(
     /// <summary>Returns why the local log cannot be truncated, given its start offsets or cleaned offsets; or null.</summary>
     public string? FindPassed(IEnumerable<(int Partition, long Offset)> limits) => limits
         .Where(limit => limit.Offset > GetCommonEnd(limit.Partition))
-        .Select(limit => $"retention or compaction has passed the point of the promotion in partition {limit.Partition}").FirstOrDefault();
+        .Select(limit => $"retention or compaction may have passed the point of the promotion in partition {limit.Partition}")
+        .FirstOrDefault();
 }
 
 /// <summary>What remains to do for a failback. Immutable.</summary>
