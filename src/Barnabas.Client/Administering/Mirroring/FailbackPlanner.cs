@@ -102,9 +102,9 @@ internal sealed class FailbackPlanner(
         var plan = await CompleteAsync(
             key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
             "Move its producers to the source first").ConfigureAwait(false);
-        var staying = _topics.Values
-            .Where(topic => !topic.IsInternal && _localMirrored.GetValueOrDefault(topic.Name) is not { Settings.IsReadOnly: true })
-            .Select(topic => topic.Name).Except(plan.Pending.Select(topic => topic.Name));
+        var following = _localMirrored.Values.Where(topic => IsCopyOf(topic, source.ClusterId) && topic.Settings.IsReadOnly);
+        var staying = _topics.Values.Where(topic => !topic.IsInternal).Select(topic => topic.Name)
+            .Except(following.Select(topic => topic.Name)).Except(plan.Pending.Select(topic => topic.Name));
         return await CheckAclsAsync(plan, staying, IsAclOptionUnknown(options, inherited)).ConfigureAwait(false);
     }
 

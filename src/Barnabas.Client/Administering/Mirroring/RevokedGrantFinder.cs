@@ -14,7 +14,7 @@ internal sealed class RevokedGrantFinder(Admin local, Admin remote, Cancellation
     /// applies to other resources, so only the operator can narrow it.
     /// </summary>
     /// <param name="topics">The topics that become mirror topics.</param>
-    /// <param name="staying">The topics that stay writable, whose consumers still need their groups in this cluster.</param>
+    /// <param name="staying">The topics outside the mirror, whose consumers still need their groups in this cluster.</param>
     /// <param name="selectsGroup">Returns whether the mirror selects a group.</param>
     public async Task<(List<Acl> Revoked, List<Acl> Placeholders, List<string> Problems)> FindAsync(
         HashSet<string> topics, List<string> staying, Predicate<string> selectsGroup)

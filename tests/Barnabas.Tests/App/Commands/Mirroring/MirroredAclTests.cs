@@ -177,6 +177,20 @@ public sealed class MirroredAclTests : MirroredClusters
         await AwaitAclsAsync(West, own);
     }
 
+    [Fact]
+    public async Task Demotion_keeps_the_group_grants_for_the_topics_of_another_mirror()
+    {
+        Acl[] own = [Read("own", "clicks"), ReadGroup("own", "audit")];
+        await CreateTopicAsync("clicks");
+        await MirrorAsync("clicks", name: "other");
+        await MirrorAsync("orders --acls");
+        await West.Admin.Acls.AddAsync(own);
+        await West.AssertAsync("mirror promote dr --force --execute");
+        var output = await West.AssertAsync($"mirror demote dr --from {East.Address} --save {At("tail.jsonl")} {Now}");
+        Assert.DoesNotContain("ACL to remove", output);
+        await AwaitAclsAsync(West, own);
+    }
+
     [Theory, InlineData("false"), InlineData(null)]
     public async Task Failback_and_demotion_need_a_decision_after_the_copying_of_ACLs_was_disabled(string? value)
     {
