@@ -94,6 +94,7 @@ public sealed class LogView
         [.. Segments[..^1].Select((segment, index) => (segment.BaseOffset, GetNextOffset(index), segment.SizeBytes))];
 
     /// <summary>Returns the end offset of the last sealed segment that has no timestamp after the given one, or 0.</summary>
+    /// <exception cref="IOException">A time index, which is loaded on its first use after a restart, cannot be read.</exception>
     public long FindSealedEndOffset(long maxTimestampMs)
     {
         for (var index = Segments.Length - 2; index >= 0; index--)

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Log;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules;
@@ -85,9 +86,7 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
             loader.StartReplay();
         }
 
-        // The leader does not know its mirrors, and a mirror fails if it misses a record. Recent segments therefore stay.
-        var delayMs = leader.Dependencies.GetTrimDelayMs();
-        var expiredOffset = view.FindSealedEndOffset(delayMs == 0 ? long.MaxValue : leader.Clock.NowMs - delayMs);
+        var expiredOffset = FindExpiredOffset(view);
         if (endOffset == _plannedEndOffset && expiredOffset == _plannedExpiredOffset && state == _plannedState)
         {
             return;
@@ -108,6 +107,21 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
         {
             _survivors.AddRange(TrimPlan.ListEntries(state, plan.CarryOffset).Select(entry => entry.OriginalOffset));
             _survivors.Sort(static (left, right) => right.CompareTo(left));
+        }
+    }
+
+    // The leader does not know its mirrors, and a mirror fails if it misses a record. Recent segments therefore stay.
+    private long FindExpiredOffset(LogView view)
+    {
+        var delayMs = leader.Dependencies.GetTrimDelayMs();
+        try
+        {
+            return view.FindSealedEndOffset(delayMs == 0 ? long.MaxValue : leader.Clock.NowMs - delayMs);
+        }
+        catch (IOException e)
+        {
+            leader.Replica.ReadFailed(e, view);
+            return 0;
         }
     }
 

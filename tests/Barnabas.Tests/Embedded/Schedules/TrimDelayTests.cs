@@ -34,4 +34,22 @@ public sealed class TrimDelayTests
 
         long GetStartOffset() => broker.GetOffset(Later, timestamp: -2);
     }
+
+    [Fact]
+    public async Task Unreadable_time_index_postpones_only_the_trimming()
+    {
+        await using var broker = await Start("segment.ms=1000", broker: "log.retention.check.interval.ms=100");
+        broker.Send(Delayed("waiting", 3 * Minute));
+        broker.ValuesAfter(Minute);
+        await broker.Restart();
+        using (var index = File.OpenWrite(Path.Join(broker.Data, $"{Later}-0", $"{0:D20}.timeindex")))
+        {
+            // The sparse file exceeds the size that the broker reads.
+            index.SetLength(int.MaxValue + 1L);
+        }
+
+        Assert.Empty(broker.ValuesAfter(Minute));
+        Assert.Equal(["waiting"], broker.ValuesAfter(2 * Minute));
+        Assert.Equal(0, broker.GetOffset(Later, timestamp: -2));
+    }
 }
