@@ -98,6 +98,9 @@ public enum Need
 
     /// <summary>The jars of Debezium 3.3, and Apache Kafka 4.3. See <see cref="DebeziumWorker"/>.</summary>
     Debezium,
+
+    /// <summary>The long run before a release. It has the tests that spend minutes on a build that no other test uses.</summary>
+    LongRun,
 }
 
 /// <summary>Checks which prerequisites are available.</summary>
@@ -188,6 +191,7 @@ public static class Needs
         Need.MariaDb => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MariaDb) is not null,
         Need.MySql => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MySql) is not null,
         Need.Debezium => IsMet(Need.Unix) && IsMet(Need.Kafka) && DebeziumWorker.FindJars() is not null,
+        Need.LongRun => Environment.GetEnvironmentVariable("BARNABAS_LONG") == "1",
         _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
     };
 
@@ -216,6 +220,7 @@ public static class Needs
         Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
         Need.MySql => "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test",
         Need.Debezium => "needs Kafka 4.3 and the jars of Debezium 3.3 for MariaDB and PostgreSQL: DEBEZIUM_HOME=DIRECTORY ./test",
+        Need.LongRun => "builds the NuGet packages or an old release: ./test --long",
         _ => "needs third-party clients or tools: sudo ./test --install-clients",
     };
 

@@ -14,7 +14,7 @@ public sealed class JournalExchangeTests
     public void Kafka_refuses_a_journal_and_serves_the_replayed_directory() =>
         Exchange((folder, port) => BrokerProcess.Start(BrokerKind.Kafka, HistorySettings.BrokerSettings, folder, port));
 
-    [BrokerFact(Need.Program, Need.ReleaseHistory, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerFact(Need.Program, Need.ReleaseHistory, Need.LongRun, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
     public void Earlier_release_refuses_a_journal_and_serves_the_replayed_directory() => Exchange(
         (folder, port) => BrokerProcess.Start(
             BrokerKind.Barnabas, HistorySettings.BrokerSettings, folder, port, program: ReleasedProgram.PathBeforeJournal));

@@ -3,15 +3,13 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Packages;
 
-/// <summary>
-/// Provides the output of <c>./package</c>. The first test that needs them builds the linux-x64 archive and the NuGet packages. Stateless.
-/// </summary>
+/// <summary>Provides the archives of <c>./package</c>. The first test that needs the linux-x64 archive builds it. Stateless.</summary>
 internal static class Archives
 {
     private static readonly Lazy<CommandResult> BuildResult = new(
-        () => Command.Run(Checkout.At("package"), ["linux-x64", "nuget"], limit: TimeSpan.FromMinutes(20)));
+        () => Command.Run(Checkout.At("package"), ["linux-x64"], limit: TimeSpan.FromMinutes(20)));
 
-    /// <summary>Builds the packages once, and waits for that build.</summary>
+    /// <summary>Builds the archive once, and waits for that build.</summary>
     public static void Build() => BuildResult.Value.Succeeded();
 
     /// <summary>Unpacks the archive of a platform into a folder, and returns the directory that contains the executable.</summary>

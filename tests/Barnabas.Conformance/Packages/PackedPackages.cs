@@ -10,11 +10,16 @@ namespace Barnabas.Conformance.Packages;
 /// </summary>
 public sealed class PackedPackages : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TemporaryFolder _folder;
 
     public PackedPackages()
     {
+        Needs.Require(Need.LongRun);
+
+        // Both builds use the same intermediate files, so they must not run concurrently.
         Archives.Build();
+        Command.Run(Checkout.At("package"), ["nuget"], limit: TimeSpan.FromMinutes(20)).Succeeded();
+        _folder = new();
         File.WriteAllText(_folder.At("nuget.config"), $"""
             <configuration>
               <packageSources>
