@@ -30,7 +30,8 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
     /// <summary>Changes the topic's state and other keys.</summary>
     public void SetState(MirrorState state, params (string Key, string? Value)[] keys) => Set(
         new ConfigResource(ConfigKind.Topic, topic),
-        [(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)), .. keys]);
+        [(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)), .. keys],
+        state switch { MirrorState.Truncating => MirrorState.Mirroring, MirrorState.Promoting => MirrorState.Promoted, _ => null });
 
     /// <summary>Waits for a condition outside the cluster.</summary>
     public void Await(Func<bool> condition) => _steps.Enqueue(() => Continue(condition()));
@@ -78,7 +79,7 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
     /// <inheritdoc/>
     protected override void SendNext() => (_steps.TryPeek(out var step) ? step : Backoff)();
 
-    private void Set(ConfigResource resource, (string Key, string? Value)[] keys)
+    private void Set(ConfigResource resource, (string Key, string? Value)[] keys, MirrorState? nextState = null)
     {
         var mayBeApplied = false;
         var changes = new IncrementalAlterConfigsRequest.AlterConfigsResource
@@ -92,7 +93,9 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
         _steps.Enqueue(() => Send<IncrementalAlterConfigsResponse>(
             RandomNode, new IncrementalAlterConfigsRequest { Resources = [changes] }, reply =>
             {
-                // The brokers may have moved on after an attempt without a response.
+                // The brokers may have moved on after an attempt without a response, including an attempt of the forwarding broker.
+                mayBeApplied |= nextState is not null
+                    && World.Hosts.Any(host => host.Node?.Image.Configs.FindMirrorTopic(topic)?.State == nextState);
                 var result = reply?.Responses[0];
                 World.Log($"the operator sets {string.Join(", ", keys)}: {result?.ErrorCode}");
                 Invariant.ExpectedErrors.Require(
