@@ -35,6 +35,12 @@ internal sealed class FollowerAppender(Replica replica)
         replica.Shard.Loop.CheckOwned();
         replica.PublishStaged();
         var error = Validate(response);
+        if (error == ErrorCode.None && FindUnverifiableOffset(response) is { } offset)
+        {
+            error = Truncate(response, new EpochEntry(response.LastEpoch, offset));
+            return error == ErrorCode.None ? ErrorCode.OffsetOutOfRange : error;
+        }
+
         if (error == ErrorCode.None && response.Batches.Length > 0
             && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start)
         {
@@ -112,6 +118,15 @@ internal sealed class FollowerAppender(Replica replica)
             : response.FetchOffset != replica.Log.LogEndOffset || response.LastEpoch != LastEpoch ? ErrorCode.OffsetOutOfRange
             : ErrorCode.None;
     }
+
+    // A leader that has copied a compacted log knows each epoch only from its first remaining batch, so it can miss a divergence before
+    // that batch. A follower that lacks committed records cannot be elected, so it may fetch its uncommitted records again.
+    private long? FindUnverifiableOffset(in LeaderResponse response) =>
+        response.LastEpoch < response.LeaderEpoch && response.FetchOffset < response.HighWatermark
+        && replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact)
+        && Math.Max(replica.View.HighWatermark, replica.View.FirstDirtyOffset) is var committed && committed < response.FetchOffset
+            ? committed
+            : null;
 
     private ErrorCode Change(in LeaderResponse response, Action<PartitionLog> change)
     {

@@ -463,6 +463,20 @@ public sealed class ReplicaTests
         Assert.Equal([new EpochEntry(4, 0), new EpochEntry(6, 1)], fixture.View.Epochs.Entries);
     }
 
+    // The leader has started epoch 5 at offset 1, but compaction has removed that record.
+    [Theory]
+    [InlineData(CleanupPolicy.Compact, 3, 1), InlineData(CleanupPolicy.Compact, 2, 3), InlineData(CleanupPolicy.Delete, 3, 3)]
+    public void Only_a_lagging_follower_of_a_compacted_log_discards_the_uncommitted_records_of_an_earlier_epoch(
+        CleanupPolicy cleanup, long leaderHighWatermark, long expectedEnd)
+    {
+        using var fixture = new ReplicaFixture(LogConfig.Default with { Cleanup = cleanup }, isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 4, offset: 0);
+        fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
+        fixture.Replicate(epoch: 5, offset: 2, highWatermark: leaderHighWatermark);
+        Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: expectedEnd, highWatermark: 4));
+    }
+
     [Fact]
     public void Follower_behind_the_leaders_log_start_restarts_its_log_there()
     {
