@@ -209,16 +209,21 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
         bool IsComplete() => each.IsDone && HasState(east, topic, MirrorState.Mirroring) && GetReplicas(east, topic).All(
             replica => replica.View.HighWatermark == west.Logs.Get(topic, replica.Partition.Partition).End);
 
-        east.Cluster.RunUntil(() => IsComplete() || HasState(east, topic, MirrorState.Failed), $"the old source mirrors {topic}");
-        if (FindSettings(east, topic) is { State: MirrorState.Failed, Reason: var reason })
+        bool HasEnded() => IsComplete() || HasState(east, topic, MirrorState.Failed);
+
+        east.Cluster.RunUntil(HasEnded, $"the old source mirrors {topic}");
+        while (FindSettings(east, topic) is { State: MirrorState.Failed, Reason: var reason })
         {
             var isOvertaken = GetReplicas(east, topic).Any(replica => west.Logs.Get(topic, replica.Partition.Partition) is var promoted
                 && (promoted.DeletedEnd > replica.View.LogEndOffset
                     || Math.Max(replica.View.LogStartOffset, replica.Mirror!.CleanedOffset) > promoted.MirroredEnd));
             Invariant.MirrorIdentical.Require(isOvertaken, $"topic {topic} has failed after the failback: {reason}");
             east.Cluster.Faults.Add(Overtaken);
-            each.DeleteTopic(GetReplicas(east, topic).First().TopicId);
-            east.Cluster.RunUntil(IsComplete, $"the old source copies {topic} again");
+            var failedId = GetReplicas(east, topic).First().TopicId;
+            each.DeleteTopic(failedId);
+            east.Cluster.RunUntil(
+                () => HasEnded() && GetReplicas(east, topic).All(replica => replica.TopicId != failedId),
+                $"the old source copies {topic} again");
         }
     }
 
