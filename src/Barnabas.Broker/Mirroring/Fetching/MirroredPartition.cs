@@ -49,7 +49,7 @@ internal sealed class MirroredPartition
     // The local log end offset; the fetch offset, which is lower while verifying; the end that the followers must reach.
     private long _end = -1, _offset, _awaitedEnd;
     private long _sourceEnd = -1, _sourceStart, _copyStartMs;
-    private int _lastEpoch = -1, _leaderEpoch = -1, _errorCount, _mismatchCount;
+    private int _lastEpoch = -1, _leaderEpoch = -1, _confirmedEpoch = -1, _errorCount, _mismatchCount;
     private bool _isBusy;
 
     public MirroredPartition(MirrorAssignment assignment, MirrorFetchers owner)
@@ -143,6 +143,7 @@ internal sealed class MirroredPartition
         }
         else if (_fetcher is not null && leaderEpoch == _leaderEpoch && witness != _fetcher.Address)
         {
+            _confirmedEpoch = leaderEpoch;
             Progress.OnLeaderConfirmed(requestedUs);
         }
     }
@@ -390,6 +391,11 @@ internal sealed class MirroredPartition
         if (++_mismatchCount < AttemptsBeforeFailure)
         {
             Retry(reason);
+        }
+        else if (_confirmedEpoch != _leaderEpoch)
+        {
+            // The only broker that responds may be a deposed leader, whose log is outdated.
+            Retry($"{reason}, but no other broker of the source confirms that leader");
         }
         else
         {

@@ -59,7 +59,7 @@ public sealed class MirrorClusterTests
     }
 
     [Fact]
-    public async Task Source_leader_that_is_cut_off_from_its_cluster_is_replaced()
+    public async Task Source_leader_that_is_cut_off_from_its_cluster_is_replaced_and_cannot_fail_the_topic()
     {
         await using var east = await StartAsync(Replicated, count: 3);
         await using var west = await StartAsync();
@@ -69,9 +69,17 @@ public sealed class MirrorClusterTests
 
         var leader = (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader;
         east.Isolate(leader!.Value);
-        east.Write("b=1");
+        east.Write("b=1", "c=2");
         await west.AwaitCaughtUpAsync(east);
-        Assert.Equal(2, west.CountRecords());
+        Assert.Equal(3, west.CountRecords());
+
+        // After its restart, the mirror knows no later leader epoch, and reaches only the deposed leader with its shorter log.
+        await west.KillAsync();
+        await Task.WhenAll(Enumerable.Range(1, 3).Where(node => node != leader).Select(east.KillAsync));
+        await west.RestartAsync();
+        var waiting = await west.AwaitTopicAsync(
+            topic => topic.State == MirrorState.Failed || topic.Problem?.Contains("confirms", StringComparison.Ordinal) == true);
+        Assert.Equal(MirrorState.Mirroring, waiting.State);
     }
 
     private static async Task MoveLeaderAsync(MirrorSite site)
