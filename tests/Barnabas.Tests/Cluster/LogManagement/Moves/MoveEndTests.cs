@@ -227,6 +227,31 @@ public sealed class MoveEndTests : IDisposable
         Assert.Equal([_fixture.A.Id], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Retries_of_the_last_five_batches_are_recognized_after_a_move(bool isAborted)
+    {
+        AppendBatches();
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        if (isAborted)
+        {
+            FailPromotion();
+        }
+
+        _fixture.Respond();
+        _fixture.Advance(1);
+        Assert.True(move.HasFrozen);
+        Assert.Same((isAborted ? _fixture.A : _fixture.B).Health, _fixture.Find()!.Shard.Health);
+        AppendBatches();
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 17));
+
+        void AppendBatches() => Assert.All(Enumerable.Range(0, 5), sequence =>
+        {
+            var options = new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = sequence };
+            Assert.Equal(ErrorCode.None, _fixture.Append(_fixture.Find()!, LogFixture.Batch(1, options, 10, _fixture.Host.WallMs)));
+        });
+    }
+
     [Fact]
     public void Replica_stays_offline_if_both_directories_fail_at_the_end_of_a_move()
     {
