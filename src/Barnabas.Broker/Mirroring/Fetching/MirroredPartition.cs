@@ -132,16 +132,18 @@ internal sealed class MirroredPartition
 
     /// <summary>Compares the leader that this partition fetches from with the metadata of the source.</summary>
     /// <param name="leaderEpoch">The leader epoch in the metadata.</param>
-    /// <param name="witness">The broker that sent the metadata, or null if it is the only broker.</param>
+    /// <param name="witness">The broker that sent the metadata, or null if its address does not identify it.</param>
+    /// <param name="isOnlyBroker">Whether the source has no other broker that could confirm the leader.</param>
     /// <param name="requestedUs">When the metadata was requested.</param>
-    public void CheckLeader(int leaderEpoch, HostAndPort? witness, long requestedUs)
+    public void CheckLeader(int leaderEpoch, HostAndPort? witness, bool isOnlyBroker, long requestedUs)
     {
         if (_fetcher is not null && leaderEpoch > _leaderEpoch)
         {
             _leaderEpoch = leaderEpoch;
             Retry(null);
         }
-        else if (_fetcher is not null && leaderEpoch == _leaderEpoch && witness != _fetcher.Address)
+        else if (_fetcher is not null && leaderEpoch == _leaderEpoch
+            && (isOnlyBroker || (witness is not null && witness != _fetcher.Address)))
         {
             _confirmedEpoch = leaderEpoch;
             Progress.OnLeaderConfirmed(requestedUs);

@@ -73,10 +73,11 @@ public sealed class MirrorClusterTests
         await west.AwaitCaughtUpAsync(east);
         Assert.Equal(3, west.CountRecords());
 
-        // After its restart, the mirror knows no later leader epoch, and reaches only the deposed leader with its shorter log.
-        await west.KillAsync();
+        // With new addresses, as after a restart, the mirror knows no later leader epoch. It reaches only the deposed leader with its
+        // shorter log, under two names.
         await Task.WhenAll(Enumerable.Range(1, 3).Where(node => node != leader).Select(east.KillAsync));
-        await west.RestartAsync();
+        var aliases = east.Nodes.BootstrapServers.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
+        await west.SetMirrorAsync($"bootstrap.servers={aliases}");
         var waiting = await west.AwaitTopicAsync(
             topic => topic.State == MirrorState.Failed || topic.Problem?.Contains("confirms", StringComparison.Ordinal) == true);
         Assert.Equal(MirrorState.Mirroring, waiting.State);
