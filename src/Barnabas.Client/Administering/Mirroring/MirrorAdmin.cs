@@ -198,11 +198,8 @@ internal sealed class MirrorAdmin(Admin admin)
     {
         foreach (var chunk in topics.Chunk(MaxConcurrentChanges))
         {
-            await Task.WhenAll(chunk.Select(topic => SetConfigsAsync(
-                ConfigResource.Topic(topic),
-                getKeys(topic).Append(new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)))
-                    .ToDictionary(pair => pair.Key, string? (pair) => pair.Value),
-                cancellationToken))).ConfigureAwait(false);
+            await Task.WhenAll(chunk.Select(topic => SetTopicStateAsync(topic, state, getKeys(topic), cancellationToken)))
+                .ConfigureAwait(false);
         }
     }
 
@@ -235,6 +232,32 @@ internal sealed class MirrorAdmin(Admin admin)
         catch (AdminException error) when (EarlierController.Explain(resource.Name, error.Failures[0].BrokerMessage) is { } explanation)
         {
             throw new BarnabasException(ErrorCode.PolicyViolation, explanation, error);
+        }
+    }
+
+    private async Task SetTopicStateAsync(
+        string topic, MirrorState state, IEnumerable<KeyValuePair<string, string>> keys, CancellationToken cancellationToken)
+    {
+        var values = keys.ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
+        values[MirrorTopicSettings.StateKey] = MirrorTopicSettings.FormatState(state);
+        try
+        {
+            await SetConfigsAsync(ConfigResource.Topic(topic), values, cancellationToken).ConfigureAwait(false);
+        }
+        catch (BarnabasException error)
+            when (error.Error == ErrorCode.InvalidConfig && state is MirrorState.Promoting or MirrorState.Truncating)
+        {
+            // The controller rejects the retry of a change after which the brokers have already reached the next state.
+            values[MirrorTopicSettings.StateKey] =
+                MirrorTopicSettings.FormatState(state == MirrorState.Promoting ? MirrorState.Promoted : MirrorState.Mirroring);
+            var stored = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
+
+            // The ends are removed with the state truncating. The count of failbacks remains, and identifies that change.
+            if (!values.Where(pair => !pair.Key.StartsWith(MirrorTopicSettings.EndsKey, StringComparison.Ordinal))
+                .All(pair => stored.Any(entry => entry.Name == pair.Key && entry.Value == pair.Value)))
+            {
+                throw;
+            }
         }
     }
 

@@ -3,6 +3,7 @@ using Barnabas.Broker;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
@@ -92,6 +93,23 @@ public sealed class MirrorPromotionTests : MirrorSites
         Assert.Equal(West.ReadBatches(), East.ReadBatches());
         Assert.Equal([4], (await East.PromoteAsync()).PromotedEnds);
         East.Write("east=4");
+    }
+
+    [Fact]
+    public async Task Retry_of_a_state_change_succeeds_after_the_brokers_have_completed_it()
+    {
+        await StartMirrorAsync();
+        await West.PromoteAsync();
+        await new MirrorAdmin(West.Admin).SetStateAsync([Topic], MirrorState.Promoting, _ => [], default);
+        await FreezeEastAsync();
+        await TruncateAsync(failbacks: 1);
+        await East.AwaitTopicAsync(topic => topic.Settings.State == MirrorState.Mirroring);
+        await TruncateAsync(failbacks: 1);
+        await Assert.ThrowsAsync<AdminException>(() => TruncateAsync(failbacks: 2));
+
+        Task TruncateAsync(int failbacks) => new MirrorAdmin(East.Admin).SetStateAsync(
+            [Topic], MirrorState.Truncating,
+            _ => [new(MirrorTopicSettings.EndsKey, "3"), new(MirrorTopicSettings.FailbacksKey, $"{failbacks}")], default);
     }
 
     [Theory]
