@@ -149,9 +149,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
             var epochs = (metadata?.Topics ?? [])
                 .SelectMany(topic => topic.Partitions, (topic, state) => (Key: (topic.TopicId, state.PartitionIndex), state.LeaderEpoch))
                 .DistinctBy(found => found.Key).ToDictionary();
-
-            // A bootstrap address that no broker advertises may be another name of the leader.
-            var isAdvertised = metadata?.Brokers.Exists(broker => SourceCluster.ToAddress(broker.Host, broker.Port) == address) == true;
+            var isAdvertised = metadata is not null && SourceCluster.IsAdvertised(metadata, address!);
             foreach (var partition in partitions.Where(partition => epochs.ContainsKey(partition.Key)))
             {
                 partition.CheckLeader(epochs[partition.Key], isAdvertised ? address : null, metadata!.Brokers.Count == 1, requestedUs);

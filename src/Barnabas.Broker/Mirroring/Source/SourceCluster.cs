@@ -37,6 +37,10 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
         Authentication = access.Authentication,
     };
 
+    /// <summary>Returns whether an address identifies a broker. Any other bootstrap address may be a second name of any broker.</summary>
+    public static bool IsAdvertised(MetadataResponse metadata, HostAndPort address) =>
+        metadata.Brokers.Exists(broker => ToAddress(broker.Host, broker.Port) == address);
+
     /// <summary>Returns a broker's address, or null if the response does not list it.</summary>
     public static HostAndPort? FindAddress(MetadataResponse metadata, int brokerId) =>
         metadata.Brokers.Find(broker => broker.NodeId == brokerId) is { } found ? ToAddress(found.Host, found.Port) : null;

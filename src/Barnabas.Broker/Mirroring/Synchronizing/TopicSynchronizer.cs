@@ -23,7 +23,9 @@ internal sealed class TopicSynchronizer
     private const int TopicsPerRequest = 100;
 
     private readonly SourceRotation _rotation = new();
-    private Dictionary<Uuid, int> _missingRounds = [];
+
+    // The consecutive rounds in which each topic was missing, and the brokers that reported that.
+    private Dictionary<Uuid, (int Rounds, HashSet<HostAndPort> Brokers)> _missing = [];
 
     /// <summary>
     /// Runs one round. <paramref name="done"/> receives the source broker that responded, or null, and the mirroring topics that the source
@@ -149,7 +151,7 @@ internal sealed class TopicSynchronizer
     // A list of all topics also omits those that the principal may not describe, so the missing ones are requested by name.
     private void CheckMissing(SyncContext context, HostAndPort address, List<MirrorTopic> missing, Action done)
     {
-        (var before, _missingRounds) = (_missingRounds, []);
+        (var before, _missing) = (_missing, []);
         if (missing.Count == 0)
         {
             done();
@@ -166,15 +168,28 @@ internal sealed class TopicSynchronizer
             context.Result.AddError(error);
             SyncContext.ForEach(response is null ? [] : missing, (topic, next) =>
             {
-                var reason = FindFailure(topic, response!);
-                context.Result.IsIncomplete |= reason is not null;
-                if (reason is not null
-                    && (_missingRounds[topic.Image.Id] = before.GetValueOrDefault(topic.Image.Id) + 1) >= RoundsBeforeFailure)
+                if (FindFailure(topic, response!) is not { } reason)
                 {
+                    next();
+                    return;
+                }
+
+                var (rounds, brokers) = before.GetValueOrDefault(topic.Image.Id, (0, []));
+                brokers.UnionWith(SourceCluster.IsAdvertised(response!, address) ? [address] : []);
+                _missing[topic.Image.Id] = (++rounds, brokers);
+                if (rounds < RoundsBeforeFailure)
+                {
+                    context.Result.IsIncomplete = true;
+                    next();
+                }
+                else if (brokers.Count > 1 || response!.Brokers.Count == 1 || response.ClusterId != topic.Settings.SourceClusterId)
+                {
+                    context.Result.IsIncomplete = true;
                     context.Fail(topic, reason, next);
                 }
                 else
                 {
+                    context.Result.AddNote(topic.Name, $"{address} reports that {reason}, but no other broker of the source confirms that");
                     next();
                 }
             }, done);

@@ -65,13 +65,21 @@ public sealed class MirrorClusterTests
         await using var west = await StartAsync();
         await east.CreateTopicAsync();
         east.Write("a=0");
-        await west.MirrorAsync(east);
+        await west.MirrorAsync(east, topics: ".*");
 
         var leader = (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader;
         east.Isolate(leader!.Value);
         east.Write("b=1", "c=2");
         await west.AwaitCaughtUpAsync(east);
         Assert.Equal(3, west.CountRecords());
+        using (var client = new WireClient(east.Nodes.GetPort((leader.Value % 3) + 1)))
+        {
+            var topic = new CreateTopicsRequest.CreatableTopic { Name = "late", NumPartitions = 1, ReplicationFactor = 2 };
+            var request = new CreateTopicsRequest { TimeoutMs = 60_000, Topics = [topic] };
+            Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
+        }
+
+        await west.AwaitTopicAsync(_ => true, "late");
 
         // With new addresses, as after a restart, the mirror knows no later leader epoch. It reaches only the deposed leader with its
         // shorter log, under two names.
@@ -81,6 +89,11 @@ public sealed class MirrorClusterTests
         var waiting = await west.AwaitTopicAsync(
             topic => topic.State == MirrorState.Failed || topic.Problem?.Contains("confirms", StringComparison.Ordinal) == true);
         Assert.Equal(MirrorState.Mirroring, waiting.State);
+
+        // That broker has also missed the creation of a topic.
+        var status = await west.AwaitStatusAsync(
+            status => status.FindNote("late") is not null || status.Topics.Any(topic => topic.State == MirrorState.Failed));
+        Assert.All(status.Topics, topic => Assert.Equal(MirrorState.Mirroring, topic.State));
     }
 
     private static async Task MoveLeaderAsync(MirrorSite site)
