@@ -199,7 +199,14 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
                 await admin.Topics.DeleteAsync(topic).ConfigureAwait(false);
             }
         });
-        var directories = cluster.Nodes.SelectMany(node => node.LogDirectories);
+        var directories = cluster.Nodes.SelectMany(node => node.LogDirectories).ToList();
+
+        // A node that was down during a reassignment keeps the removed replica as a stray, which its operator deletes.
+        foreach (var stray in directories.SelectMany(directory => Directory.GetDirectories(directory, "*-stray")))
+        {
+            Directory.Delete(stray, recursive: true);
+        }
+
         monitor.Until(
             () => !directories.Any(directory => topics.Names.Any(topic => Directory.EnumerateDirectories(directory, $"{topic}-*").Any())),
             "the deletion of the round's directories");
