@@ -90,7 +90,10 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
                 return search == BatchSearch.Failed ? reader.Error : LoadInBackground(first);
             }
 
-            if (search == BatchSearch.Missing || reader.FirstOffset > first || reader.IsAborted)
+            // librdkafka can leave a response that has only markers unacknowledged. Further deliveries would hold back the start offset
+            // until the delivery limit, and then turn the markers into dead letters.
+            if (search == BatchSearch.Missing || reader.FirstOffset > first || reader.IsAborted
+                || (reader.IsMarker && range.DeliveryCount > 0))
             {
                 last = search == BatchSearch.Missing
                     ? last

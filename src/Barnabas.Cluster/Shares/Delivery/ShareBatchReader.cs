@@ -49,6 +49,9 @@ internal sealed class ShareBatchReader
     /// <summary>Whether the batch holds records of an aborted transaction, when reading up to the last stable offset.</summary>
     public bool IsAborted { get; private set; }
 
+    /// <summary>Whether the batch is a transaction marker.</summary>
+    public bool IsMarker { get; private set; }
+
     /// <summary>The bytes of the current batch, without a reference to their file.</summary>
     public FileSlice Bytes => new(_window.Lease, _position, _sizeBytes);
 
@@ -116,7 +119,7 @@ internal sealed class ShareBatchReader
         }
 
         var bytes = _buffer.AsSpan((position - _bufferPosition).._bufferLength);
-        LastOffset = -1;
+        (LastOffset, IsMarker) = (-1, false);
         if (RecordBatchHeader.TryReadSize(bytes, out var sizeBytes, out var magic) && sizeBytes <= _window.End - position)
         {
             (_position, _sizeBytes) = (position, (int)sizeBytes);
@@ -128,6 +131,7 @@ internal sealed class ShareBatchReader
             else if (RecordBatchHeader.TryRead(bytes, out var header))
             {
                 (FirstOffset, LastOffset, IsAborted) = (header.BaseOffset, header.LastOffset, BelongsToAbortedTransaction(header));
+                IsMarker = header.IsControl;
             }
         }
 

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Shared;
+using Barnabas.Tests.Log;
 using static Barnabas.Cluster.Shares.Delivery.AcknowledgeType;
 using static Barnabas.Tests.Cluster.Shares.ShareFixture;
 
@@ -242,6 +243,26 @@ public sealed class SharePartitionTests : IDisposable
         Assert.Null(_share.Fetch("b").Result);
         Assert.Equal(("8: 8-8 Available#0", 0), (_share.Stored, _share.Lag));
         Assert.Equal("", _share.Acknowledge("a", 0, 3, Release).Result);
+    }
+
+    [Fact]
+    public void Unacknowledged_transaction_marker_is_archived_instead_of_delivered_again()
+    {
+        _share.EnableDeadLetters();
+        var marker = LogFixture.Marker(producerId: 7, epoch: 0, isAbort: false, baseOffset: 4);
+        var lease = LogFixture.Lease(marker);
+        _share.Logs.OnShard(() =>
+        {
+            _share.Topic.Log.AppendVerbatim(lease.Piece(0, marker.Length), _share.Host.WallMs);
+            _share.Topic.Touch();
+        });
+        _share.Host.Pump();
+        lease.Release();
+        Assert.Equal("0-4#1", _share.Fetch("a").Result);
+        _share.Host.Advance(LockMs + 1_000);
+        Assert.Equal("0-3#2", _share.Fetch("a").Result);
+        _share.Acknowledge("a", 0, 3, Accept);
+        Assert.Equal((0, 0), (_share.Lag, _share.Letters.Count));
     }
 
     [Fact]
