@@ -248,13 +248,14 @@ internal sealed class MirrorAdmin(Admin admin)
             when (error.Error == ErrorCode.InvalidConfig && state is MirrorState.Promoting or MirrorState.Truncating)
         {
             // The controller rejects the retry of a change after which the brokers have already reached the next state.
-            values[MirrorTopicSettings.StateKey] =
-                MirrorTopicSettings.FormatState(state == MirrorState.Promoting ? MirrorState.Promoted : MirrorState.Mirroring);
+            var next = MirrorTopicSettings.FormatState(state == MirrorState.Promoting ? MirrorState.Promoted : MirrorState.Mirroring);
             var stored = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
+            bool Has(string key, string? value) => stored.Any(entry => entry.Name == key && entry.Value == value);
 
-            // The ends are removed with the state truncating. The count of failbacks remains, and identifies that change.
-            if (!values.Where(pair => !pair.Key.StartsWith(MirrorTopicSettings.EndsKey, StringComparison.Ordinal))
-                .All(pair => stored.Any(entry => entry.Name == pair.Key && entry.Value == pair.Value)))
+            // A lagging broker still has the requested state. The next state lacks the ends, but keeps the count of failbacks.
+            var isCompleted = Has(MirrorTopicSettings.StateKey, next);
+            if (!values.All(pair => Has(pair.Key, pair.Value) || (isCompleted && (pair.Key == MirrorTopicSettings.StateKey
+                || pair.Key.StartsWith(MirrorTopicSettings.EndsKey, StringComparison.Ordinal)))))
             {
                 throw;
             }

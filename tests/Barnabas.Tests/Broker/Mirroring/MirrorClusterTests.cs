@@ -65,7 +65,7 @@ public sealed class MirrorClusterTests
         await using var west = await StartAsync();
         await east.CreateTopicAsync();
         east.Write("a=0");
-        await west.MirrorAsync(east, topics: ".*");
+        await west.MirrorAsync(east);
 
         var leader = (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader;
         east.Isolate(leader!.Value);
@@ -79,11 +79,21 @@ public sealed class MirrorClusterTests
             Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         }
 
+        // A healthy broker that lags would confirm that the topic is missing.
+        var others = Enumerable.Range(1, 3).Where(node => node != leader).ToList();
+        foreach (var node in others)
+        {
+            using var client = new WireClient(east.Nodes.GetPort(node));
+            var request = new MetadataRequest { Topics = [new() { Name = "late" }], AllowAutoTopicCreation = false };
+            Polling.Until(() => client.Call<MetadataResponse>(request, 12).Topics[0].ErrorCode == ErrorCode.None);
+        }
+
+        await west.SetMirrorAsync("topics=.*");
         await west.AwaitTopicAsync(_ => true, "late");
 
         // With new addresses, as after a restart, the mirror knows no later leader epoch. It reaches only the deposed leader with its
         // shorter log, under two names.
-        await Task.WhenAll(Enumerable.Range(1, 3).Where(node => node != leader).Select(east.KillAsync));
+        await Task.WhenAll(others.Select(east.KillAsync));
         var aliases = east.Nodes.BootstrapServers.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
         await west.SetMirrorAsync($"bootstrap.servers={aliases}");
         var waiting = await west.AwaitTopicAsync(
