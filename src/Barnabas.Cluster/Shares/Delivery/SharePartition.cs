@@ -227,8 +227,8 @@ internal sealed class SharePartition
         var hasChanges = false;
         foreach (var (first, last, type) in acknowledgements)
         {
-            // Records below the start offset also wait for a write. If they were just deleted, the next leader may still have them.
-            hasChanges |= type != AcknowledgeType.Renew;
+            // A deletion may have moved the start offset past these records. Until that is stored, the next leader could deliver them.
+            hasChanges |= type != AcknowledgeType.Renew && (last >= records.StartOffset || _hasChanges || _isWriting);
             foreach (ref var range in last < records.StartOffset ? [] : records.Isolate(Math.Max(first, records.StartOffset), last))
             {
                 Apply(ref range, type, settings);
