@@ -48,7 +48,7 @@ internal sealed class HttpServer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
-        _socket.Dispose();
+        ListenSocket.Close(_socket);
         await _accepting.ConfigureAwait(false);
         await Task.WhenAll(_connections.Select(entry => entry.Running)).ConfigureAwait(false);
         _stop.Dispose();

@@ -61,7 +61,7 @@ internal static class FreePorts
     {
         try
         {
-            ListenSocket.Open(new IPEndPoint(address, port), 1).Dispose();
+            ListenSocket.Close(ListenSocket.Open(new IPEndPoint(address, port), 1));
             return false;
         }
         catch (IOException exception)

@@ -178,7 +178,7 @@ internal sealed class AsyncListener : ITransportListener
         {
             _closed = true;
             _loops[0].Timers.Cancel(_retry);
-            _socket.Dispose();
+            ListenSocket.Close(_socket);
             _spare?.Dispose();
             _accept.Dispose();
         }

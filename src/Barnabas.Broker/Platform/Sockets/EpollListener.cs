@@ -191,7 +191,7 @@ internal sealed unsafe class EpollListener : EpollItem, ITransportListener
             Epoll.Remove(this);
         }
 
-        _socket.Dispose();
+        ListenSocket.Close(_socket);
         if (_spare >= 0)
         {
             SystemCalls.Close(_spare);

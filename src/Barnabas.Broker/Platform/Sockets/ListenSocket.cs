@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Barnabas.Broker.Platform.Sockets;
 
-/// <summary>Opens listening sockets for both transports. Stateless.</summary>
+/// <summary>Opens and closes listening sockets for both transports. Stateless.</summary>
 internal static class ListenSocket
 {
     /// <summary>Returns a bound, listening, non-blocking socket.</summary>
@@ -32,6 +32,24 @@ internal static class ListenSocket
             socket.Dispose();
             throw new IOException($"cannot listen on {endPoint}: {Explain(failure)}", failure);
         }
+    }
+
+    /// <summary>
+    /// Closes a listening socket and frees its port immediately. Disposing is not enough: a child process that another thread is starting
+    /// has a copy of the descriptor until it executes its program.
+    /// </summary>
+    public static void Close(Socket socket)
+    {
+        try
+        {
+            socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (SocketException)
+        {
+            // Only Linux can shut down a listening socket.
+        }
+
+        socket.Dispose();
     }
 
     /// <summary>
