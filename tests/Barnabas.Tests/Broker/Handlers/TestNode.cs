@@ -91,7 +91,7 @@ internal sealed class TestNode : IAsyncDisposable
             Environment = ClusterId is null ? [] : [KeyValuePair.Create("CLUSTER_ID", ClusterId)],
             Flags = Settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
         });
-        _node = await BrokerNode.StartAsync(new BrokerNodeOptions
+        var starting = BrokerNode.StartAsync(new BrokerNodeOptions
         {
             Config = config,
             OpensController = OpensController,
@@ -101,6 +101,8 @@ internal sealed class TestNode : IAsyncDisposable
             Clock = ReferenceEquals(Time, TimeProvider.System) ? SystemClock.Instance : new SystemClock(Time),
             Log = new OperatorLog(_log, isJson: false, LogLevel.Info),
         });
+        await AwaitWithLimit(starting, "start");
+        _node = await starting;
     }
 
     /// <summary>Asserts that the startup fails without changing the node's folder, and returns the error message.</summary>
@@ -115,7 +117,7 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Stops the node cleanly and keeps its directories.</summary>
     public async Task Stop()
     {
-        await _node!.DisposeAsync();
+        await AwaitWithLimit(_node!.DisposeAsync().AsTask(), "stop");
         _node = null;
     }
 
@@ -178,10 +180,23 @@ internal sealed class TestNode : IAsyncDisposable
     {
         if (_node is not null)
         {
-            await _node.DisposeAsync();
+            await Stop();
         }
 
         _folder.Dispose();
+    }
+
+    // A node waits for its peers without a timeout, so the failure of one would otherwise end the whole test run without a cause.
+    private async Task AwaitWithLimit(Task task, string action)
+    {
+        try
+        {
+            await task.WaitAsync(5 * Polling.Limit).ConfigureAwait(false);
+        }
+        catch (TimeoutException) when (!task.IsCompleted)
+        {
+            throw new TimeoutException($"The node did not {action} in time. Its log:\n{Log}");
+        }
     }
 
     /// <summary>Collects the log output. Any thread may use it.</summary>
