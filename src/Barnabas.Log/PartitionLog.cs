@@ -256,6 +256,10 @@ public sealed class PartitionLog
             && first.LastOffset >= _logEnd
             ? first.BaseOffset : -1;
 
+    /// <summary>Returns whether the first of these batches starts above the log end offset, in a leader epoch after this one.</summary>
+    public bool HasGapBeforeNewEpoch(BytePiece batches, int epoch) =>
+        StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset > _logEnd && first.LeaderEpoch > epoch;
+
     /// <summary>
     /// Stages batches from a partition or KRaft leader with their offsets and epochs unchanged. The bytes must be complete batches, and
     /// stay valid until <see cref="WriteStaged"/>. Returns CORRUPT_MESSAGE, and stages nothing, if any batch is invalid or starts below the
@@ -337,6 +341,9 @@ public sealed class PartitionLog
 
     /// <summary>Moves the bytes that the shared journal caches to the active segment. After a failure, they stay cached.</summary>
     public void WriteBack() => _writer.WriteBack();
+
+    /// <inheritdoc cref="FlushJob.ThrowIfDirectoryIsMissing"/>
+    public void ThrowIfDirectoryIsMissing() => FlushJob.ThrowIfDirectoryIsMissing(_disk, DirectoryPath);
 
     /// <summary>
     /// Records that the journal was synced after the log ended at this offset, with <see cref="IsFlushedByJournalSync"/>.

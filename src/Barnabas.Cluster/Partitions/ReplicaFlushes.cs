@@ -11,9 +11,13 @@ namespace Barnabas.Cluster.Partitions;
 internal sealed class ReplicaFlushes(Replica replica)
 {
     private const long RetryUs = 500_000;
+
+    // A check at every sync of the journal would add the system call per partition that the journal exists to save.
+    private const long DirectoryCheckUs = 1_000_000;
+
     private bool _isRunning, _isCounted;
     private int _journalSyncs;
-    private long _journalSyncEnd;
+    private long _journalSyncEnd, _nextDirectoryCheckUs;
     private int _deletes;
     private bool _isDue;
     private ActionTimer? _timer;
@@ -129,7 +133,10 @@ internal sealed class ReplicaFlushes(Replica replica)
         {
             _journalSyncs++;
             _journalSyncEnd = Log.LogEndOffset;
-            replica.Shard.Journal!.AwaitSync(replica, _journalSyncEnd);
+            var nowUs = replica.Shard.Loop.NowUs;
+            var checksDirectory = nowUs >= _nextDirectoryCheckUs;
+            _nextDirectoryCheckUs = checksDirectory ? nowUs + DirectoryCheckUs : _nextDirectoryCheckUs;
+            replica.Shard.Journal!.AwaitSync(replica, _journalSyncEnd, checksDirectory);
         }
     }
 

@@ -1,4 +1,5 @@
 using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Cluster.WriteAhead;
@@ -12,11 +13,19 @@ internal sealed class JournalSync(SharedJournal journal, Loop shard) : LoopTask
     private bool _isSynced;
 
     /// <summary>Each replica, with the offset below which its log is durable after the sync.</summary>
-    public List<(Replica Replica, long EndOffset)> Waiters { get; } = [];
+    public List<(Replica Replica, long EndOffset, bool ChecksDirectory)> Waiters { get; } = [];
 
     /// <summary>Returns the task to its shard. Call on the journal's loop.</summary>
     public void Complete()
     {
+        foreach (var (replica, _, checksDirectory) in Waiters)
+        {
+            if (checksDirectory)
+            {
+                CheckDirectory(replica);
+            }
+        }
+
         _isSynced = true;
         shard.Post(this);
     }
@@ -30,9 +39,26 @@ internal sealed class JournalSync(SharedJournal journal, Loop shard) : LoopTask
             return;
         }
 
-        foreach (var (replica, endOffset) in Waiters)
+        foreach (var (replica, endOffset, _) in Waiters)
         {
             replica.Flushes.OnJournalSynced(endOffset);
+        }
+    }
+
+    // A failure reaches the shard before this task, so the replica does not acknowledge the sync.
+    private void CheckDirectory(Replica replica)
+    {
+        try
+        {
+            replica.Log.ThrowIfDirectoryIsMissing();
+        }
+        catch (ResourceExhaustedException)
+        {
+            // This says nothing about the directory, and a later sync checks again.
+        }
+        catch (IOException e)
+        {
+            shard.Post(new ActionTask(() => replica.Shard.OnFailure(replica, e)));
         }
     }
 }

@@ -74,7 +74,8 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
     }
 
     /// <summary>Has the replica's flush completed by the journal's next sync, which must cover its log up to this offset.</summary>
-    public void AwaitSync(Replica replica, long endOffset) => (_sync ??= new JournalSync(journal, Loop)).Waiters.Add((replica, endOffset));
+    public void AwaitSync(Replica replica, long endOffset, bool checksDirectory) =>
+        (_sync ??= new JournalSync(journal, Loop)).Waiters.Add((replica, endOffset, checksDirectory));
 
     /// <summary>Requests the sync that this turn's replicas wait for.</summary>
     public void EndTurn()

@@ -68,11 +68,19 @@ public sealed class FlushJob
     public void RunAndKeepOpen()
     {
         RunAll();
+        ThrowIfDirectoryIsMissing(_disk, _directory);
+    }
 
-        // The sync of an open file also succeeds after the file was deleted. The broker removes a directory only after its log's jobs.
-        if (!_disk.DirectoryExists(_directory))
+    /// <summary>
+    /// Checks that another program has not removed the log's directory, which writes and syncs of its open files do not reveal. The broker
+    /// removes a directory only after its log's jobs. Thread-safe; blocks.
+    /// </summary>
+    /// <exception cref="IOException">The directory is missing or inaccessible, or the disk failed.</exception>
+    internal static void ThrowIfDirectoryIsMissing(IDisk disk, string directory)
+    {
+        if (!disk.DirectoryExists(directory))
         {
-            throw new DirectoryNotFoundException($"cannot flush {_directory}, because the directory is missing");
+            throw new DirectoryNotFoundException($"cannot flush {directory}, because the directory is missing");
         }
     }
 

@@ -189,8 +189,30 @@ public sealed class ContainmentTests : IAsyncLifetime
     }
 
     [PeerFact(Need.Unix)]
+    public async Task Journal_stops_acknowledging_writes_to_a_removed_partition_directory()
+    {
+        await _node.Stop();
+        _node.Settings.AddRange(["barnabas.log.journal=on", "barnabas.log.journal.checkpoint.ms=600000"]);
+        await _node.Start();
+        _node.CreateTopic("flushed", partitions: 1, "barnabas.flush.on.ack=true");
+        using var client = _node.Connect();
+        var batch = LogFixture.Batch(1, new BatchOptions(), timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        ErrorCode Write() => client.Produce("flushed", 0, batch).ErrorCode;
+        long GetLength() => new FileInfo(_node.At($"data/flushed-0/{0:D20}.log")).Length;
+
+        // The segment stops growing when the journal takes the writes.
+        await Polling.Until(() => GetLength() is var length && Write() == ErrorCode.None && GetLength() == length, () => Task.Delay(10));
+        Directory.Delete(_node.At("data/flushed-0"), recursive: true);
+        await Polling.Until(() => Write() == ErrorCode.KafkaStorageError, () => Task.Delay(100));
+        await AssertContained("flushed-0 is offline on broker 1", "the directory is missing");
+    }
+
+    [PeerFact(Need.Unix)]
     public async Task Topic_does_not_adopt_the_directory_of_another_topic()
     {
+        // A flushed write ends the background work on the rolled segments, which would change the fingerprint.
+        _node.Set(2, "t", "barnabas.flush.on.ack", "true");
+        Assert.Equal(ErrorCode.None, Produce(0));
         Directory.CreateSymbolicLink(_node.At("data/T-0"), _node.At("data/t-0"));
         var before = FolderFingerprint.Compute(_node.At("data/t-0"));
         _node.CreateTopic("T", partitions: 2);
