@@ -121,12 +121,23 @@ internal sealed class FollowerAppender(Replica replica)
 
     // A leader that has copied a compacted log knows each epoch only from its first remaining batch, so it can miss a divergence before
     // that batch. A follower that lacks committed records cannot be elected, so it may fetch its uncommitted records again.
-    private long? FindUnverifiableOffset(in LeaderResponse response) =>
-        response.LastEpoch < response.LeaderEpoch && response.FetchOffset < response.HighWatermark
-        && replica.State.Config.Cleanup.HasFlag(CleanupPolicy.Compact)
-        && Math.Max(replica.View.HighWatermark, replica.View.FirstDirtyOffset) is var committed && committed < response.FetchOffset
-            ? committed
-            : null;
+    private long? FindUnverifiableOffset(in LeaderResponse response)
+    {
+        var (view, config) = (replica.View, replica.State.Config);
+        var committed = Math.Max(view.HighWatermark, view.FirstDirtyOffset);
+        if (response.LastEpoch >= response.LeaderEpoch || committed >= response.FetchOffset)
+        {
+            return null;
+        }
+
+        var hasGap = replica.Log.HasGapBeforeNewEpoch(response.Batches, response.LastEpoch);
+        var mayBeCompacted = hasGap || view.FirstDirtyOffset > 0 || config.Cleanup.HasFlag(CleanupPolicy.Compact);
+
+        // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
+        // A mirror topic has the gaps of its source before they are committed.
+        var lacksCommitted = response.FetchOffset < response.HighWatermark || (hasGap && config.Mirror is null);
+        return mayBeCompacted && lacksCommitted ? committed : null;
+    }
 
     private ErrorCode Change(in LeaderResponse response, Action<PartitionLog> change)
     {

@@ -477,6 +477,17 @@ public sealed class ReplicaTests
         Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: expectedEnd, highWatermark: 4));
     }
 
+    [Theory, InlineData(5, 4, 1), InlineData(5, 0, 1), InlineData(4, 4, 4)]
+    public void Gap_before_a_new_epoch_discards_the_uncommitted_records_of_a_log_that_is_no_longer_compacted(
+        int epoch, long leaderHighWatermark, long expectedEnd)
+    {
+        using var fixture = new ReplicaFixture(LogConfig.Default, isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 4, offset: 0);
+        fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
+        fixture.Replicate(epoch, offset: 3, fetchOffset: 2, highWatermark: leaderHighWatermark);
+        Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
+    }
+
     [Fact]
     public void Follower_behind_the_leaders_log_start_restarts_its_log_there()
     {
