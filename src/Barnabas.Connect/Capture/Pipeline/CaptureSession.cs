@@ -151,7 +151,7 @@ internal sealed class CaptureSession : IChangeSink
             // The DDL of a working table is published, but the table is not captured.
             if (_activation.Settings.Tables.Includes(change.Table.Name))
             {
-                _tables.ObserveStatement(change);
+                _tables.ObserveStatement(change, isOmitted: _activation.Encoder.Route(change) is null);
             }
         }
         else if (_tables.ObserveRow(change.Table))

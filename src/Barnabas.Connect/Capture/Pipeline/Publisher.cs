@@ -17,7 +17,7 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
     private readonly HashSet<TableName> _oversizedTables = [];
     private readonly (long Bytes, string Key) _producerLimit = activation.Writer.RecordLimit;
     private readonly HashSet<string> _statementTopics = [];
-    private (string? Gtid, long FilePosition) _statement;
+    private (string? Gtid, long FilePosition, string? Sql) _statement;
     private Table? _lastTable;
     private TopicDetails? _lastTopic;
     private CaptureTotals _totals;
@@ -87,9 +87,9 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
             return false;
         }
 
-        if (_statement != (change.Gtid, change.FilePosition))
+        if (_statement != (change.Gtid, change.FilePosition, change.Sql))
         {
-            _statement = (change.Gtid, change.FilePosition);
+            _statement = (change.Gtid, change.FilePosition, change.Sql);
             _statementTopics.Clear();
         }
 

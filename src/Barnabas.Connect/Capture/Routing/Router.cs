@@ -15,6 +15,9 @@ internal sealed class Router(CaptureSettings settings)
     /// <summary>The partition of DDL, which includes truncations in Canal's format.</summary>
     public int DdlPartition => settings.Format == CaptureFormat.Canal ? UnhashedPartition : 0;
 
+    /// <summary>True if the format is one whose consumers execute DDL.</summary>
+    public bool HasExecutableDdl => settings.Format == CaptureFormat.Canal;
+
     private int UnhashedPartition => settings.Canal is { PartitionHash: null, Partition: { } partition } ? partition : 0;
 
     /// <summary>Returns the topic of a table's rows and truncations.</summary>
@@ -61,9 +64,10 @@ internal sealed class Router(CaptureSettings settings)
             ? Enumerable.Range(0, topic.Partitions)
             : [GetTablePartition(table)];
 
-    /// <summary>Returns true if consumers receive DDL among the rows of a table, but can receive rows in another partition.</summary>
-    public bool CanRowsOvertakeDdl(TableName table) => _rules is not null && settings.Format == CaptureFormat.Canal
-        && (_rules.FindHash(table) is { Columns: not null } ? GetPartitionCount(table) > 1 : GetTablePartition(table) != DdlPartition);
+    /// <summary>Returns true if DDL is among the rows, but a table's rows can be outside the partition of its copy's DDL.</summary>
+    public bool CanRowsOvertakeDdl(TableName table, TableName copy) => _rules is not null && HasExecutableDdl
+        && ((_rules.FindHash(table) is { Columns: not null } ? GetPartitionCount(table) > 1 : GetTablePartition(table) != DdlPartition)
+            || GetTopic(table) != GetTopic(copy));
 
     private static string ToTopicName(string name, TableName table) => name.Length > MaxTopicLength || name is "." or ".."
         ? throw new ConnectException(

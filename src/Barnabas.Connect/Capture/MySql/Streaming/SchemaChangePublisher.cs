@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Statements;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -6,7 +7,7 @@ using Barnabas.Connect.Capture.Sources;
 namespace Barnabas.Connect.Capture.MySql.Streaming;
 
 /// <summary>Converts the statements of a committed transaction into changes. Owned by the stream's thread.</summary>
-internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts layouts, IChangeSink sink)
+internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts layouts, WithheldRenames withheld, IChangeSink sink)
 {
     /// <summary>Publishes a DDL or TRUNCATE statement. The change already has the fields of its event.</summary>
     public void Publish(Change change, QueryEvent query, Statement statement)
@@ -14,6 +15,11 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         change.MayHaveExisted = statement.MayHaveExisted;
         (change.Before, change.After, change.Sql, change.Thread, change.RowIndex) = (null, null, query.Sql, query.ThreadId, 0);
         var captured = statement.Tables.Where(context.PublishesDdl).ToList();
+        if (statement.Kind is StatementKind.CreateTable or StatementKind.DropTable or StatementKind.DropDatabase)
+        {
+            PublishWithheld(change, statement.Tables);
+        }
+
         switch (statement.Kind)
         {
             case StatementKind.Truncate:
@@ -64,13 +70,16 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         }
     }
 
+    private static string FormatRename(IEnumerable<(TableName From, TableName To)> renames) =>
+        "RENAME TABLE " + string.Join(", ", renames.Select(pair => $"{Catalog.Quote(pair.From)} TO {Catalog.Quote(pair.To)}"));
+
     private void PublishRename(Change change, IReadOnlyList<TableName> pairs)
     {
         // One statement can move tables in a chain or a cycle, so only the final owner of each name matters.
         var origins = new Dictionary<TableName, TableName>();
         var vacated = new List<TableName>();
-        var renames = pairs.Chunk(2).Select(pair => (pair[0], pair[1])).ToList();
-        foreach (var (from, to) in renames)
+        var steps = new List<(TableName Origin, TableName From, TableName To)>();
+        foreach (var (from, to) in pairs.Chunk(2).Select(pair => (pair[0], pair[1])))
         {
             if (!origins.Remove(from, out var origin))
             {
@@ -78,31 +87,85 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
             }
 
             origins[to] = origin;
+            steps.Add((origin, from, to));
         }
 
-        var omitted = origins.Where(entry => context.IsUnsafeSwap(entry.Value, entry.Key)).Select(entry => entry.Key).ToList();
-        omitted.ForEach(table => sink.Warn(
-            $"The capture omits the online schema change of {table}, because Canal's consumers could execute its rename after the later "
-            + "rows of other partitions, and lose these rows. If a consumer executes DDL, alter its table yourself. "
-            + $"The omitted rename is: {change.Sql}"));
-        foreach (var (from, to) in omitted.Count > 0 ? [] : renames)
+        var omitted = FindOmitted(origins, change.Sql);
+        var renames = steps.Where(step => !omitted.ContainsKey(step.Origin)).Select(step => (step.From, step.To)).ToList();
+        foreach (var table in omitted.Keys.Union(omitted.Values).Where(context.IsCaptured))
         {
-            if (context.PublishesDdl(from) || context.PublishesDdl(to))
+            withheld.Remove(table);
+            sink.Warn(
+                $"The capture omits the online schema change of {table}, because Canal's consumers could lose rows by executing its "
+                + $"rename. If a consumer executes DDL, alter its table yourself. The statement is: {change.Sql}");
+        }
+
+        change.Sql = omitted.Count == 0 ? change.Sql : FormatRename(renames);
+        renames.RemoveAll(pair => !context.PublishesDdl(pair.From) && !context.PublishesDdl(pair.To));
+        PublishWithheld(change, renames.SelectMany(pair => new[] { pair.From, pair.To }));
+        renames.ForEach(pair => Write(change, context.PublishesDdl(pair.To) ? pair.To : pair.From, DdlKind.RenameTable));
+        foreach (var table in vacated.Where(table => !origins.ContainsKey(table) && context.IsCaptured(table)))
+        {
+            if (omitted.TryGetValue(table, out var target))
             {
-                Write(change, context.PublishesDdl(to) ? to : from, DdlKind.RenameTable);
+                withheld.Add(table, target);
+            }
+            else
+            {
+                Remove(change, table);
             }
         }
 
-        vacated.FindAll(table => !origins.ContainsKey(table)).ForEach(table => Remove(change, table));
         foreach (var (table, origin) in origins.Where(entry => context.IsCaptured(entry.Key)))
         {
             layouts.MarkChanged(table);
             if (table != origin)
             {
-                var lacksRows = omitted.Count == 0 && context.PublishesDdl(origin) && !context.IsCaptured(origin);
+                var lacksRows = !omitted.ContainsKey(origin) && context.PublishesDdl(origin) && !context.IsCaptured(origin);
                 sink.RequestSnapshot(table, lacksRows ? SnapshotCause.WorkingTableDelivered : SnapshotCause.TableReplaced);
             }
         }
+    }
+
+    /// <summary>Returns the old and the new name of each table that consumers must not move, so that they keep their rows.</summary>
+    /// <exception cref="ConnectException">Consumers would receive the rows of a table that they do not have.</exception>
+    private Dictionary<TableName, TableName> FindOmitted(Dictionary<TableName, TableName> origins, string? sql)
+    {
+        // A table stays if an unsafe copy replaces it. While its name is unused, only its new name shows that a cut-over has begun.
+        var omitted = origins.Select(entry => (From: entry.Value, To: entry.Key))
+            .Where(move => context.IsUnsafeSwap(move.From, move.To)
+                || context.IsUnsafeSwap(origins.GetValueOrDefault(move.From, move.To), move.From))
+            .ToDictionary();
+        foreach (var (from, to) in omitted)
+        {
+            if (context.IsCaptured(to) && !omitted.ContainsKey(to) && !withheld.Contains(to))
+            {
+                var remedy = context.IsCaptured(from)
+                    ? $"To continue without that table, add {to} to tables.exclude."
+                    : $"To publish the rename, add {from} to tables.exclude. If a consumer executes DDL, first create {from} there, "
+                        + $"and request a snapshot of {to} after the consumer has executed the rename.";
+                throw new ConnectException(
+                    $"An online schema change renames {from} to {to}. Canal's consumers cannot execute it safely, and would otherwise "
+                    + $"have no table for the rows of {to}. {remedy} The statement is: {sql}");
+            }
+        }
+
+        return omitted;
+    }
+
+    // A statement that uses one of its names shows that a withheld rename was no cut-over, and depends on that rename.
+    private void PublishWithheld(Change change, IEnumerable<TableName> names)
+    {
+        var sql = change.Sql;
+        foreach (var rename in names.SelectMany(withheld.Find))
+        {
+            withheld.Remove(rename.From);
+            change.Sql = FormatRename([rename]);
+            Write(change, rename.From, DdlKind.RenameTable);
+            Remove(change, rename.From);
+        }
+
+        change.Sql = sql;
     }
 
     private void MarkChanged(TableName table)

@@ -42,11 +42,16 @@ internal sealed class StreamContext(
 
     /// <summary>Returns true if a table's DDL is published. Canal's consumers need that of working tables to apply a swap.</summary>
     public bool PublishesDdl(TableName table) => IsCaptured(table) || (Catalog.IsWorkingTable(Filter, table)
-        && !(WorkingTables.FindOriginal(table) is { } original && (Filter.ExcludesTable(original) || Router.CanRowsOvertakeDdl(original))));
+        && !(WorkingTables.FindOriginal(table) is { } original
+            && (Filter.ExcludesTable(original) || Router.CanRowsOvertakeDdl(original, table))));
 
-    /// <summary>Returns true if a rename would give consumers an empty table, possibly after the rows that should refill it.</summary>
-    public bool IsUnsafeSwap(TableName from, TableName to) =>
-        Catalog.IsWorkingTable(Filter, from) && IsCaptured(to) && Router.CanRowsOvertakeDdl(to);
+    /// <summary>
+    /// Returns true if Canal's consumers do not receive the DDL of a working table in order with the rows of a captured table. A working
+    /// table in <c>tables.exclude</c> declares that no consumer needs its DDL.
+    /// </summary>
+    public bool IsUnsafeSwap(TableName working, TableName table) => Router.HasExecutableDdl && IsCaptured(table)
+        && WorkingTables.Contains(working) && !IsCaptured(working) && !Filter.ExcludesTable(working)
+        && (!PublishesDdl(working) || Router.CanRowsOvertakeDdl(table, working));
 
     /// <summary>Returns the meaning of a statement, with the tables in the spelling that table maps have.</summary>
     public Statement Parse(QueryEvent query)

@@ -9,9 +9,10 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 /// Decodes the spooled events of a committed transaction, and passes its changes to the sink. Owned by the stream's thread.
 /// </summary>
 internal sealed class TransactionPublisher(
-    StreamContext context, MappedTables tables, TableLayouts layouts, IChangeSink sink, CancellationToken cancellationToken)
+    StreamContext context, MappedTables tables, TableLayouts layouts, WithheldRenames withheld, IChangeSink sink,
+    CancellationToken cancellationToken)
 {
-    private readonly SchemaChangePublisher _schemaChanges = new(context, layouts, sink);
+    private readonly SchemaChangePublisher _schemaChanges = new(context, layouts, withheld, sink);
     private readonly RowsDecoder _decoder = new();
     private readonly Change _change = new();
     private readonly Row _before = new(), _after = new();

@@ -39,7 +39,8 @@ internal sealed class TransactionReader : IDisposable
         _objects = new OtherObjects(context, _layouts, checkpoint.State, sink);
         _names = new NameFollower(context);
         _setState = sink.SetState;
-        _publisher = new TransactionPublisher(context, _tables, _layouts, sink, cancellationToken);
+        var withheld = new WithheldRenames(context, checkpoint.State, sink);
+        _publisher = new TransactionPublisher(context, _tables, _layouts, withheld, sink, cancellationToken);
         _prepared = new PreparedTransactions(checkpoint.State, sink);
     }
 

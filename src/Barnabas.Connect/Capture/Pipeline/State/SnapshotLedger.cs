@@ -85,7 +85,11 @@ internal sealed class SnapshotLedger
         _ = table.Stage == TableStage.Pending ? _pending.Add(table.Name) : _pending.Remove(table.Name);
     }
 
-    public void SetStage(TableName name, TableStage stage) => Set(new StoredTable(name.Schema, name.Name, stage));
+    /// <summary>Resets a table's progress. With <c>snapshot=never</c>, no truncation follows, so its topic keeps the known key.</summary>
+    public void SetStage(TableName name, TableStage stage) => Set(new StoredTable(name.Schema, name.Name, stage)
+    {
+        KeyDefinition = _mode == SnapshotMode.Never ? _tables.GetValueOrDefault(name)?.KeyDefinition : null,
+    });
 
     /// <summary>Schedules a snapshot of each listed table that is new or has returned.</summary>
     /// <param name="listed">The tables that the source has listed.</param>
@@ -130,7 +134,9 @@ internal sealed class SnapshotLedger
     }
 
     /// <summary>Applies a streamed DDL statement or truncation.</summary>
-    public void ObserveStatement(Change change)
+    /// <param name="change">The statement.</param>
+    /// <param name="isOmitted">True if the format has no message for the statement.</param>
+    public void ObserveStatement(Change change, bool isOmitted)
     {
         var table = _tables.GetValueOrDefault(change.Table.Name);
         if (change.IsImpliedByDdl && table is { Stage: TableStage.Pending })
@@ -138,7 +144,8 @@ internal sealed class SnapshotLedger
             // A user without privileges on the table cannot see in the catalog that it is gone.
             SetStage(table.Name, TableStage.Gone);
         }
-        else if (change.Kind == ChangeKind.Truncate && table is { Stage: TableStage.Done, KeyDefinition: not null })
+        else if (change.Kind == ChangeKind.Truncate && table is { Stage: not TableStage.Pending, KeyDefinition: not null }
+            && !(isOmitted && _mode == SnapshotMode.Never))
         {
             // An empty table may continue with any key.
             Set(table with { KeyDefinition = null });
@@ -147,7 +154,7 @@ internal sealed class SnapshotLedger
             && table is not { TruncatesFirst: true })
         {
             // The stream has every row of a table that it saw created.
-            SetStage(change.Table.Name, TableStage.Done);
+            Set(new StoredTable(change.Table.Name.Schema, change.Table.Name.Name, TableStage.Done));
         }
     }
 
@@ -170,7 +177,7 @@ internal sealed class SnapshotLedger
         else if (table is { Stage: not TableStage.Gone, TruncatesFirst: false } && table.KeyDefinition != definition.KeyDefinition)
         {
             isRedefined = table.KeyDefinition is not null;
-            Set(table with { KeyDefinition = definition.KeyDefinition });
+            Set(table with { KeyDefinition = definition.KeyDefinition, AfterKey = isRedefined ? null : table.AfterKey });
         }
 
         _lastObserved = definition;
