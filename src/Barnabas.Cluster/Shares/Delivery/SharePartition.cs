@@ -26,7 +26,7 @@ internal sealed class SharePartition
     private InFlightRecords? _records;
     private DeliveryCounts _counts;
     private int _stateEpoch, _latestLeaderEpoch;
-    private bool _hasChanges, _isWriting, _isWritingDeadLetters, _mustStoreStart;
+    private bool _hasChanges, _isWriting, _isWritingDeadLetters, _mustStoreStart, _hasStoredStart;
     private volatile bool _isClosed;
 
     // Whether dead letters have kept this object loaded without a session, so that an administrator may have reset or deleted the group.
@@ -78,7 +78,7 @@ internal sealed class SharePartition
     /// stored immediately, and nothing is delivered before that.</param>
     public void OnLoaded(ShareStateResult state, long startOffset, bool mustStoreStart)
     {
-        (_stateEpoch, _mustStoreStart) = (state.StateEpoch, mustStoreStart);
+        (_stateEpoch, _mustStoreStart, _hasStoredStart) = (state.StateEpoch, mustStoreStart, state.StartOffset >= 0);
         _records = new InFlightRecords(startOffset, state.Ranges, _group.Settings.DeliveryCountLimit);
 
         // The stored count, from which tools compute the lag, misses records whose write seemed to fail but was stored.
@@ -228,7 +228,7 @@ internal sealed class SharePartition
         foreach (var (first, last, type) in acknowledgements)
         {
             // A deletion may have moved the start offset past these records. Until that is stored, the next leader could deliver them.
-            hasChanges |= type != AcknowledgeType.Renew && (last >= records.StartOffset || _hasChanges || _isWriting);
+            hasChanges |= type != AcknowledgeType.Renew && (last >= records.StartOffset || _hasChanges || _isWriting || !_hasStoredStart);
             foreach (ref var range in last < records.StartOffset ? [] : records.Isolate(Math.Max(first, records.StartOffset), last))
             {
                 Apply(ref range, type, settings);
@@ -420,7 +420,7 @@ internal sealed class SharePartition
 
         if (result.Error == ErrorCode.None)
         {
-            _mustStoreStart = false;
+            (_mustStoreStart, _hasStoredStart) = (false, true);
             _records.CommitWrite(Loop.NowUs);
             WriteDeadLetters();
             Waiters.Notify();

@@ -280,6 +280,22 @@ public sealed class SharePartitionTests : IDisposable
     }
 
     [Fact]
+    public void Acknowledgement_below_an_unstored_earliest_offset_stores_that_offset_once()
+    {
+        _share.Call(ShareStateRequest.Initialize(_share.Key, stateEpoch: 2, startOffset: -1));
+        _share.Configure("share.auto.offset.reset", "earliest");
+        Assert.Equal("0-3#1", _share.Fetch("a").Result);
+        _share.Logs.OnShard(() => _share.Topic.DeleteRecords(4));
+        _share.ChangeLeader(_share.Topic, isLeader: true);
+        _share.Fetch("b");
+        Assert.Equal(("", "4: "), (_share.Acknowledge("a", 0, 3, Accept).Result, _share.Stored));
+
+        _share.HoldsRequests = true;
+        Assert.Equal("", _share.Acknowledge("a", 0, 3, Accept).Result);
+        Assert.Empty(_share.Held);
+    }
+
+    [Fact]
     [ConfigKey("share.partition.max.record.locks")]
     public void Exact_mode_stops_at_the_lock_limit()
     {
