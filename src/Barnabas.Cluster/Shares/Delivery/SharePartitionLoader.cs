@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Shares.State;
 using Barnabas.Log.Lookups;
 using Barnabas.Messages;
 
@@ -27,34 +28,58 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         var term = partition.Replica.Term;
         if (term.FirstEpoch == 0)
         {
-            Read(term, storedEpoch: 0);
+            Read(term, summary: null, partition.LeaderEpoch);
             return;
         }
 
-        // Only the summary has the stored leader epoch, and a read replaces that epoch.
-        Send(ShareStateRequest.ReadSummary(partition.Key), summary => Read(term, summary.LeaderEpoch));
+        // Only the summary has the stored leader epoch, and a read replaces that epoch. The first read therefore repeats it, so that a load
+        // that is interrupted before it has discarded anything leaves the evidence of a loss to the next load.
+        Send(ShareStateRequest.ReadSummary(partition.Key), summary =>
+            Read(term, summary, summary.StartOffset >= 0 && summary.LeaderEpoch >= 0 && summary.LeaderEpoch < term.FirstEpoch
+                ? summary.LeaderEpoch
+                : partition.LeaderEpoch));
     }
 
-    private void Read(LeaderTerm term, int storedEpoch) =>
-        Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), state =>
+    private static bool Exceeds(ShareStateResult state, long endOffset) =>
+        state.StartOffset > endOffset || state.Ranges.Any(range => !range.IsPlaceholder && range.LastOffset >= endOffset);
+
+    private void Read(LeaderTerm term, ShareStateResult? summary, int epoch)
+    {
+        var isOwnEpoch = epoch == partition.LeaderEpoch;
+        Send(ShareStateRequest.Read(partition.Key, epoch), OnRead, isOwnEpoch ? null : OnFenced);
+
+        // Another leader has stored its epoch since the summary, or an initialization has reset the stored epoch but not the fencing.
+        void OnFenced() => Send(ShareStateRequest.ReadSummary(partition.Key), current => Read(term, current, partition.LeaderEpoch));
+
+        void OnRead(ShareStateResult state)
         {
             // An earlier leader can have delivered only the records that its successor had. The log may have grown since, so its end
-            // does not reveal a loss. An offset that an administrator has set has the epoch 0 and no ranges, and may be later.
-            var isFromLeader = storedEpoch > 0 || state.Ranges.Count > 0;
+            // does not reveal a loss. An offset that an administrator has set, possibly after the summary, has the epoch 0 and no ranges,
+            // and may be later.
+            var storedEpoch = summary?.LeaderEpoch ?? 0;
+            var isFromLeader = (storedEpoch > 0 && summary?.StateEpoch == state.StateEpoch) || state.Ranges.Count > 0;
             var endOffset = isFromLeader && storedEpoch < term.FirstEpoch
                 ? FindSuccessorStart(term, storedEpoch)
                 : partition.Replica.View.LogEndOffset;
             _needsPlaceholder = !isFromLeader && partition.LeaderEpoch == 0 && state.StartOffset > 0;
-            state = state with { Ranges = [.. state.Ranges.Where(range => !range.IsPlaceholder)] };
-            if (state.StartOffset > endOffset || state.Ranges.Any(range => range.LastOffset >= endOffset))
+            if (Exceeds(state, endOffset))
             {
+                group.Shard.Dependencies.Report(
+                    $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. "
+                    + "The log has lost records, or the start offset was set too high. The group receives the records from that offset "
+                    + "on.");
                 Truncate(state, endOffset);
+            }
+            else if (!isOwnEpoch)
+            {
+                Read(term, summary, partition.LeaderEpoch);
             }
             else
             {
                 SelectStart(state);
             }
-        });
+        }
+    }
 
     /// <summary>Returns the log end offset at the first known election after a leader epoch.</summary>
     private long FindSuccessorStart(LeaderTerm term, int epoch)
@@ -77,33 +102,44 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     // A write can neither lower the start offset nor remove a range, so the state is initialized again.
     private void Truncate(ShareStateResult state, long endOffset)
     {
-        var kept = state with
-        {
-            StartOffset = Math.Min(state.StartOffset, endOffset),
-            DeliveryCompleteCount = 0,
-            Ranges = [.. state.Ranges.Where(range => range.FirstOffset < endOffset)
-                .Select(range => range with { LastOffset = Math.Min(range.LastOffset, endOffset - 1) })],
-        };
-        var write = new ShareStateRequest(ApiKey.WriteShareGroupState, partition.Key)
-        {
-            StateEpoch = kept.StateEpoch,
-            LeaderEpoch = partition.LeaderEpoch,
-            StartOffset = kept.StartOffset,
-            DeliveryCompleteCount = kept.DeliveryCompleteCount,
-            Ranges = kept.Ranges,
-        };
-        group.Shard.Dependencies.Report(
-            $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. The log "
-            + "has lost records, or the start offset was set too high. The group receives the records from that offset on.");
+        List<StoredRange> ranges = [.. state.Ranges.Where(range => range.FirstOffset < endOffset)
+            .Select(range => range with { LastOffset = Math.Min(range.LastOffset, endOffset - 1) })];
 
-        // The read stores this leader's epoch again, which the initialization has reset. Ranges must not be stored without it.
-        Send(ShareStateRequest.Initialize(partition.Key, kept.StateEpoch, kept.StartOffset), _ =>
-            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), _ => Send(write, _ => SelectStart(kept))));
+        // The read stores this leader's epoch, which the initialization has reset. Ranges must not be stored without it.
+        Send(ShareStateRequest.Initialize(partition.Key, state.StateEpoch, Math.Min(state.StartOffset, endOffset)), _ =>
+            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), OnRead));
+
+        // Until that read, a deposed leader may still have written.
+        void OnRead(ShareStateResult current)
+        {
+            var kept = state with
+            {
+                StartOffset = current.StartOffset,
+                DeliveryCompleteCount = 0,
+                Ranges = StoredRanges.Merge(ranges, current.Ranges, current.StartOffset),
+            };
+            if (Exceeds(kept, endOffset))
+            {
+                Truncate(kept, endOffset);
+                return;
+            }
+
+            var write = new ShareStateRequest(ApiKey.WriteShareGroupState, partition.Key)
+            {
+                StateEpoch = kept.StateEpoch,
+                LeaderEpoch = partition.LeaderEpoch,
+                StartOffset = kept.StartOffset,
+                DeliveryCompleteCount = kept.DeliveryCompleteCount,
+                Ranges = kept.Ranges,
+            };
+            Send(write, _ => SelectStart(kept));
+        }
     }
 
     private void SelectStart(ShareStateResult state)
     {
         var settings = group.Settings;
+        state = state with { Ranges = [.. state.Ranges.Where(range => !range.IsPlaceholder)] };
         if (state.StartOffset >= 0 || settings.OffsetReset == ShareOffsetReset.Earliest)
         {
             var startOffset = state.StartOffset >= 0 ? state.StartOffset : partition.Replica.View.LogStartOffset;
@@ -158,12 +194,16 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         Post(() => RetryLater(() => SelectStart(state)));
     }
 
-    private void Send(ShareStateRequest request, Action<ShareStateResult> next) => group.Shard.Dependencies.SendState(
-        request, result => Post(() =>
+    private void Send(ShareStateRequest request, Action<ShareStateResult> next, Action? onFenced = null) =>
+        group.Shard.Dependencies.SendState(request, result => Post(() =>
         {
             if (result.IsUnavailable)
             {
-                RetryLater(() => Send(request, next));
+                RetryLater(() => Send(request, next, onFenced));
+            }
+            else if (result.Error == ErrorCode.FencedLeaderEpoch && onFenced is not null)
+            {
+                onFenced();
             }
             else if (result.Error != ErrorCode.None)
             {

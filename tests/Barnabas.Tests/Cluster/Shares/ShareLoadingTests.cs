@@ -69,6 +69,71 @@ public sealed class ShareLoadingTests
         Assert.Equal("4-19#1", share.Fetch("a").Result);
     }
 
+    [Theory]
+    [InlineData(1), InlineData(2), InlineData(3), InlineData(4)]
+    public void Loss_is_found_after_an_interrupted_load(int completedRequests)
+    {
+        using var share = new ShareFixture();
+        Store(share, 10, new StoredRange(10, 10, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        StartLoad(share, completedRequests);
+        share.Disconnect("a");
+        share.FailHeld();
+        share.HoldsRequests = false;
+        Assert.Equal("4-19#1", share.Fetch("a").Result);
+    }
+
+    [Theory]
+    [InlineData(3, 2), InlineData(5, 2), InlineData(5, 3)]
+    public void Late_write_of_a_deposed_leader_does_not_restore_the_state_of_lost_records(int lastFinished, int completedRequests)
+    {
+        using var share = new ShareFixture();
+        Store(share, 0, new StoredRange(0, lastFinished, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        var fetch = StartLoad(share, completedRequests);
+        Store(share, 6, new StoredRange(6, 10, DeliveryState.Acknowledged, 1));
+        share.Resume();
+        Assert.Equal("4-19#1", fetch.Result);
+        share.ChangeLeader(share.Topic, isLeader: true);
+        Assert.Equal("4-19#1", share.Fetch("a").Result);
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void Seek_during_a_load_is_not_mistaken_for_a_loss(int completedRequests)
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Call(ShareStateRequest.Read(share.Key, share.Topic.State.LeaderEpoch));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        StartLoad(share, completedRequests);
+        share.Disconnect("a");
+        share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 2, startOffset: 10));
+        share.Resume();
+        Assert.Equal("10-19#1", share.Fetch("a").Result);
+    }
+
+    [Fact]
+    public void State_that_the_previous_leader_stores_after_the_summary_is_kept()
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var epoch = share.Topic.State.LeaderEpoch;
+        share.Append(4);
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var fetch = StartLoad(share, completedRequests: 1);
+        share.Call(ShareStateRequest.Read(share.Key, epoch));
+        share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+        {
+            StateEpoch = 1, LeaderEpoch = epoch, Ranges = [new(0, 6, DeliveryState.Acknowledged, 1)],
+        });
+        share.Resume();
+        Assert.Equal("7-7#1", fetch.Result);
+    }
+
     // With the second epoch change, the log's epochs have a gap, as they have after a restart.
     [Theory]
     [InlineData(1), InlineData(2)]
@@ -209,6 +274,21 @@ public sealed class ShareLoadingTests
         }
 
         Assert.Equal(0, share.Lag);
+    }
+
+    /// <summary>Starts a fetch, completes some requests of its load, and holds the next one.</summary>
+    private static ShareFixture.TestCall StartLoad(ShareFixture share, int completedRequests)
+    {
+        share.HoldsRequests = true;
+        var fetch = share.Fetch("a");
+        for (var i = 0; i < completedRequests; i++)
+        {
+            var (request, done) = share.Held.Dequeue();
+            share.Submit(request, done);
+            share.Host.Pump();
+        }
+
+        return fetch;
     }
 
     private static void Store(ShareFixture share, long startOffset, params StoredRange[] ranges) =>
