@@ -223,6 +223,21 @@ internal sealed class MirrorAdmin(Admin admin)
         };
     }
 
+    private static bool IsApplied(MirrorState state, Dictionary<string, string?> requested, Dictionary<string, string?> stored)
+    {
+        bool Matches(string key) => stored.GetValueOrDefault(key) == requested.GetValueOrDefault(key);
+        return (state, MirrorTopicSettings.ParseState(stored.GetValueOrDefault(MirrorTopicSettings.StateKey))) switch
+        {
+            // The other keys differ if another run began the promotion, or if it completed before it could be forced.
+            (MirrorState.Promoting, MirrorState.Promoting or MirrorState.Promoted) => true,
+            (MirrorState.Truncating, MirrorState.Truncating) => requested.Keys.All(Matches),
+
+            // This state lacks the ends, but the count of failbacks identifies the truncation.
+            (MirrorState.Truncating, MirrorState.Mirroring) => Matches(MirrorTopicSettings.FailbacksKey),
+            _ => false,
+        };
+    }
+
     private async Task SetConfigsAsync(ConfigResource resource, Dictionary<string, string?> values, CancellationToken cancellationToken)
     {
         try
@@ -248,14 +263,19 @@ internal sealed class MirrorAdmin(Admin admin)
             when (error.Error == ErrorCode.InvalidConfig && state is MirrorState.Promoting or MirrorState.Truncating)
         {
             // The controller rejects the retry of a change after which the brokers have already reached the next state.
-            var next = MirrorTopicSettings.FormatState(state == MirrorState.Promoting ? MirrorState.Promoted : MirrorState.Mirroring);
-            var stored = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
-            bool Has(string key, string? value) => stored.Any(entry => entry.Name == key && entry.Value == value);
+            // Any single broker may lag, but the synchronizer has seen at least the requested state.
+            var isApplied = false;
+            await WaitForBrokersAsync(async (broker, token) =>
+            {
+                var stored = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), broker, token).ConfigureAwait(false);
+                if (IsApplied(state, values, stored.ToDictionary(entry => entry.Name, entry => entry.Value)))
+                {
+                    isApplied = true;
+                }
 
-            // A lagging broker still has the requested state. The next state lacks the ends, but keeps the count of failbacks.
-            var isCompleted = Has(MirrorTopicSettings.StateKey, next);
-            if (!values.All(pair => Has(pair.Key, pair.Value) || (isCompleted && (pair.Key == MirrorTopicSettings.StateKey
-                || pair.Key.StartsWith(MirrorTopicSettings.EndsKey, StringComparison.Ordinal)))))
+                return true;
+            }, cancellationToken).ConfigureAwait(false);
+            if (!isApplied)
             {
                 throw;
             }

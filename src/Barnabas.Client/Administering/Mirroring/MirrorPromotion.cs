@@ -100,19 +100,8 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         }
 
         var topics = Select(before);
-        await BeginAsync(topics.Where(IsWaiting)).ConfigureAwait(false);
-        foreach (var topic in topics.Where(topic => IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))
-        {
-            try
-            {
-                await BeginAsync([topic]).ConfigureAwait(false);
-            }
-            catch (BarnabasException error) when (error.Error == ErrorCode.InvalidConfig)
-            {
-                // The promotion has completed meanwhile.
-            }
-        }
-
+        await BeginAsync(topics.Where(topic =>
+            IsWaiting(topic) || (IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))).ConfigureAwait(false);
         return (before, await WaitUntilPromotedAsync(topics).ConfigureAwait(false));
 
         Task<MirrorStatus> WaitForSourceAsync(TimeSpan idleTime)

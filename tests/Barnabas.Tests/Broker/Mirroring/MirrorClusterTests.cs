@@ -1,6 +1,8 @@
 using Barnabas.Base;
+using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
@@ -104,6 +106,42 @@ public sealed class MirrorClusterTests
         var status = await west.AwaitStatusAsync(
             status => status.FindNote("late") is not null || status.Topics.Any(topic => topic.State == MirrorState.Failed));
         Assert.All(status.Topics, topic => Assert.Equal(MirrorState.Mirroring, topic.State));
+    }
+
+    [Theory, InlineData("mirroring"), InlineData("promoting")]
+    public async Task Retry_of_a_completed_promotion_succeeds_although_a_broker_lags(string laggingState)
+    {
+        await using var east = await StartAsync();
+        await using var west = await StartAsync("default.replication.factor=1 min.insync.replicas=1 broker.session.timeout.ms=600000", 3);
+        await east.CreateTopicAsync();
+        await west.MirrorAsync(east);
+
+        // Node 1 is the synchronizer. Without the source, it completes a promotion only when that is forced.
+        var lagging = (await west.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader == 2 ? 3 : 2;
+        await east.KillAsync();
+        await west.SetTopicAsync($"barnabas.mirror.state={laggingState}");
+        await AwaitStateAsync(lagging, laggingState);
+        west.Nodes.GetFaults(lagging).Add(ApiKey.IncrementalAlterConfigs, new RequestFault { DropsConnection = true }, int.MaxValue);
+        west.Isolate(lagging);
+        await ForceAsync();
+        await AwaitStateAsync(1, "promoted");
+
+        // The lagging broker responds first. If it knows the requested state, its response is enough.
+        var fault = laggingState == "promoting" ? RequestFault.WithError(ErrorCode.UnknownServerError)
+            : new RequestFault { DropsConnection = true };
+        foreach (var node in Enumerable.Range(1, 3).Where(node => node != lagging))
+        {
+            west.Nodes.GetFaults(node).Add(ApiKey.DescribeConfigs, fault, 2);
+        }
+
+        await ForceAsync();
+        await AwaitStateAsync(lagging, laggingState);
+
+        Task ForceAsync() => new MirrorAdmin(west.Admin).SetStateAsync(
+            [Topic], MirrorState.Promoting, _ => [new(MirrorTopicSettings.ForcedKey, "true")], default);
+
+        Task AwaitStateAsync(int node, string state) => OperatedCluster.UntilAsync(async () =>
+            (await west.Admin.Configs.GetTopicValuesAsync([Topic], [MirrorTopicSettings.StateKey], default, node)).ContainsValue(state));
     }
 
     private static async Task MoveLeaderAsync(MirrorSite site)

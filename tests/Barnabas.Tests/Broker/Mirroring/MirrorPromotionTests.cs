@@ -101,6 +101,10 @@ public sealed class MirrorPromotionTests : MirrorSites
         await StartMirrorAsync();
         await West.PromoteAsync();
         await new MirrorAdmin(West.Admin).SetStateAsync([Topic], MirrorState.Promoting, _ => [], default);
+        await new MirrorAdmin(West.Admin).SetStateAsync(
+            [Topic], MirrorState.Promoting, _ => [new(MirrorTopicSettings.ForcedKey, "true")], default);
+        await Assert.ThrowsAsync<AdminException>(
+            () => new MirrorAdmin(East.Admin).SetStateAsync([Topic], MirrorState.Promoting, _ => [], default));
         await FreezeEastAsync();
         await TruncateAsync(failbacks: 1);
         await East.AwaitTopicAsync(topic => topic.Settings.State == MirrorState.Mirroring);
