@@ -9,10 +9,8 @@ namespace Barnabas.Broker.Mirroring.Fetching;
 /// <param name="HasOldFormat">Whether the bytes after the batches have magic 0 or 1.</param>
 internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? Last, bool HasRemovedRecords, bool HasOldFormat)
 {
-    /// <summary>
-    /// Whether the only batch follows a gap. The checksum does not cover its base offset, and no later batch shows that the gap is real.
-    /// </summary>
-    public bool NeedsConfirmation { get; private init; }
+    /// <summary>Whether the bytes have exactly one complete batch, so that no later batch confirms its base offset.</summary>
+    public bool IsSingle { get; private init; }
 
     /// <summary>
     /// Reads the headers of batches that should start at <paramref name="offset"/>. The append validates the contents. If the last of
@@ -32,7 +30,7 @@ internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? La
 
         var hasOldFormat = RecordBatchHeader.TryReadSize(bytes[batches.Length..], out _, out var magic) && magic is 0 or 1;
         return followsGap && previous.Length > 0 ? previous with { HasRemovedRecords = true }
-            : batches with { HasOldFormat = hasOldFormat, NeedsConfirmation = followsGap };
+            : batches with { HasOldFormat = hasOldFormat, IsSingle = batches.Length > 0 && previous.Length == 0 };
     }
 
     /// <summary>Returns whether a batch only occupies its offsets. The cleaner may have removed its producer ID too.</summary>

@@ -22,6 +22,7 @@ internal readonly record struct SourcePosition(long Offset, int LastEpoch, int L
 internal sealed class MirrorFetcher
 {
     private const int MaxPartitionBytes = 8 << 20, MaxWaitMs = 500, ShortWaitMs = 20, TimeoutMs = 30_000, IdleUpdateUs = 50_000;
+    private const int NoSessionEpoch = -1;
     private const short FirstVersionWithTopicIds = 13;
 
     private readonly MirrorFetchers _owner;
@@ -83,7 +84,8 @@ internal sealed class MirrorFetcher
         else if (_partitions.Values.Any(partition => partition.IsReady))
         {
             (_isInFlight, _sentUs) = (true, _owner.Loop.NowUs);
-            _connection.Send(new FetchCall(this, BuildRequest()) { MinVersion = FirstVersionWithTopicIds }, TimeoutMs);
+            var request = BuildGapRequest() ?? BuildRequest();
+            _connection.Send(new FetchCall(this, request) { MinVersion = FirstVersionWithTopicIds }, TimeoutMs);
         }
     }
 
@@ -98,6 +100,22 @@ internal sealed class MirrorFetcher
             (_responseBuffer, _isInFlight) = (null, false);
             FetchNext();
         }
+    }
+
+    // In the session, other partitions could use up the response. Only a response of the session starts checks, so they cannot starve it.
+    private FetchRequest? BuildGapRequest()
+    {
+        foreach (var partition in _partitions.Values)
+        {
+            if (partition.Gap is { } gap)
+            {
+                var request = new FetchRequest { MaxWaitMs = 0, MinBytes = 1, MaxBytes = gap.MaxBytes, SessionEpoch = NoSessionEpoch };
+                AddPartition(request, partition.Key.TopicId, partition.Key.Partition, partition.Position, gap.MaxBytes);
+                return request;
+            }
+        }
+
+        return null;
     }
 
     private FetchRequest BuildRequest()
@@ -135,14 +153,14 @@ internal sealed class MirrorFetcher
             else if (!_session.TryGetValue(key, out var sent) || sent.Position != partition.Position)
             {
                 _session[key] = (partition, partition.Position);
-                AddPartition(request, key.TopicId, key.Partition, partition.Position);
+                AddPartition(request, key.TopicId, key.Partition, partition.Position, MaxPartitionBytes);
             }
         }
 
         return request;
     }
 
-    private static void AddPartition(FetchRequest request, Uuid topicId, int partition, SourcePosition position)
+    private static void AddPartition(FetchRequest request, Uuid topicId, int partition, SourcePosition position, int maxBytes)
     {
         if (request.Topics.Count == 0 || request.Topics[^1].TopicId != topicId)
         {
@@ -155,11 +173,11 @@ internal sealed class MirrorFetcher
             CurrentLeaderEpoch = position.LeaderEpoch,
             FetchOffset = position.Offset,
             LastFetchedEpoch = position.LastEpoch,
-            PartitionMaxBytes = MaxPartitionBytes,
+            PartitionMaxBytes = maxBytes,
         });
     }
 
-    private void OnResponse(in Frame frame, short version)
+    private void OnResponse(in Frame frame, short version, bool isInSession)
     {
         var bytes = frame.Lease.Span.Slice(frame.Offset, frame.Length);
         var reader = new ByteReader(bytes);
@@ -172,8 +190,12 @@ internal sealed class MirrorFetcher
             return;
         }
 
-        _sessionId = response.SessionId;
-        _sessionEpoch = _sessionId == 0 ? 0 : _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
+        if (isInSession)
+        {
+            _sessionId = response.SessionId;
+            _sessionEpoch = _sessionId == 0 ? 0 : _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
+        }
+
         _owner.OnFetched(frame.Length, _owner.Loop.NowUs - _sentUs < TimeoutMs * 1000L / 8);
         (_responseBuffer = frame.Lease).Retain();
         _pendingAppends = 1;
@@ -190,7 +212,7 @@ internal sealed class MirrorFetcher
         }
 
         // A source that applies a quota omits partitions even if they have new records.
-        if (!isThrottled && _owner.Loop.NowUs >= _idleUpdateUs)
+        if (isInSession && !isThrottled && _owner.Loop.NowUs >= _idleUpdateUs)
         {
             _idleUpdateUs = _owner.Loop.NowUs + IdleUpdateUs;
             foreach (var sent in _session.Values.Where(IsAwaited))
@@ -232,7 +254,9 @@ internal sealed class MirrorFetcher
 
     private sealed class FetchCall(MirrorFetcher fetcher, FetchRequest request) : PeerCall(request)
     {
-        internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version);
+        private readonly bool _isInSession = request.SessionEpoch != NoSessionEpoch;
+
+        internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version, _isInSession);
 
         internal override void Fail(PeerFailure failure) => fetcher.OnFailure(failure);
     }

@@ -20,10 +20,11 @@ internal sealed record MirrorAssignment(Replica Replica, int LeaderEpoch, Uuid S
 /// <param name="config">The mirror's initial settings.</param>
 internal sealed class MirrorFetchers(SourceCluster source, Loop background, MirrorConfig config)
 {
-    private const long MaxBurstUs = 500_000, MaxDebtUs = 3_600_000_000, MaxLeaderCheckMs = 1_000;
-
     /// <summary>A round trip of 100 ms must carry 10 MB. The maximum leaves space for headers in a pooled buffer of 16 MiB.</summary>
-    private const int MaxResponseBytes = 15 << 20, MinResponseBytes = 64 << 10;
+    public const int MaxResponseBytes = 15 << 20;
+
+    private const int MinResponseBytes = 64 << 10;
+    private const long MaxBurstUs = 500_000, MaxDebtUs = 3_600_000_000, MaxLeaderCheckMs = 1_000;
 
     private readonly Dictionary<MirrorAssignment, MirroredPartition> _partitions = [];
     private readonly List<MirrorFetcher> _fetchers = [];

@@ -43,9 +43,6 @@ internal sealed class MirroredPartition
     private RecordBatchHeader? _last;
     private FetchedBatches _appending;
 
-    // A batch after a gap, which is appended only if a fetch of its last offset returns it again.
-    private RecordBatchHeader? _unconfirmed;
-
     // The local log end offset; the fetch offset, which is lower while verifying; the end that the followers must reach.
     private long _end = -1, _offset, _awaitedEnd;
     private long _sourceEnd = -1, _sourceStart, _copyStartMs;
@@ -72,8 +69,10 @@ internal sealed class MirroredPartition
     /// <summary>Whether the partition belongs in the next fetch request.</summary>
     public bool IsReady => _fetcher is not null && !_isBusy;
 
-    public SourcePosition Position =>
-        _unconfirmed is { } batch ? new(batch.NextOffset - 1, -1, _leaderEpoch) : new(_offset, _lastEpoch, _leaderEpoch);
+    /// <summary>The check that must finish before the partition continues, or null.</summary>
+    public GapCheck? Gap { get; private set; }
+
+    public SourcePosition Position => Gap is { } gap ? new(gap.Offset, -1, _leaderEpoch) : new(_offset, _lastEpoch, _leaderEpoch);
 
     private MirrorProgress Progress => _replica.Mirror!.Progress;
 
@@ -192,9 +191,13 @@ internal sealed class MirroredPartition
         {
             OnDiverged(Math.Min(response.DivergingEndOffset, _end - 1));
         }
-        else if ((IsVerifying ? Verify(records.Span, response.HighWatermark) : 0) is >= 0 and var known)
+        else if (!IsVerifying)
         {
-            Append(response, new BytePiece(records.Pointer + known, records.Length - known));
+            Append(response, records, lacksLastBatch: false);
+        }
+        else if (Verify(records.Span, response.HighWatermark) is >= 0 and var known)
+        {
+            Append(response, new BytePiece(records.Pointer + known, records.Length - known), lacksLastBatch: known == 0);
         }
     }
 
@@ -221,10 +224,10 @@ internal sealed class MirroredPartition
         return isAbsent ? 0 : (int)first.SizeBytes;
     }
 
-    private unsafe void Append(in FetchResponseCursor response, BytePiece records)
+    private unsafe void Append(in FetchResponseCursor response, BytePiece records, bool lacksLastBatch)
     {
         var batches = FetchedBatches.Read(records.Span, _offset);
-        if (!TryConfirm(batches, records.Span, response.HighWatermark))
+        if (!TryConfirm(batches, records.Span, response.HighWatermark, lacksLastBatch))
         {
             return;
         }
@@ -266,24 +269,34 @@ internal sealed class MirroredPartition
     }
 
     // Returns whether the batches may be appended. After a corrupt base offset, the next fetch would skip intact records.
-    private bool TryConfirm(in FetchedBatches batches, ReadOnlySpan<byte> records, long sourceEnd)
+    private bool TryConfirm(in FetchedBatches batches, ReadOnlySpan<byte> records, long sourceEnd, bool lacksLastBatch)
     {
-        if (batches.Length == 0 || (_unconfirmed is null && !batches.NeedsConfirmation))
+        var result = GapCheckResult.Confirmed;
+        if (Gap is not null)
         {
+            result = Gap.OnResponse(records, batches.IsSingle);
+        }
+        else if (batches is { IsSingle: true, Last: { } batch } && (batch.BaseOffset > _end || lacksLastBatch))
+        {
+            Gap = new GapCheck(batch, _owner.ResponseBytes);
+            result = batch.BaseOffset < sourceEnd - batch.LastOffsetDelta ? GapCheckResult.Pending : GapCheckResult.Contradicted;
+        }
+
+        if (result == GapCheckResult.Confirmed)
+        {
+            Gap = null;
             return true;
         }
 
-        if (!RecordBatchHeader.TryRead(records, out var first) || first.BaseOffset >= sourceEnd - first.LastOffsetDelta
-            || (_unconfirmed is { } expected && (expected.BaseOffset, expected.Crc) != (first.BaseOffset, first.Crc)))
+        _sourceEnd = sourceEnd;
+        OnUnchanged();
+        if (result == GapCheckResult.Contradicted)
         {
             // The source's cleaner may have changed the batch meanwhile, so this does not fail the topic.
-            Progress.OnResponse(sourceEnd, _end, _owner.Loop.NowUs);
             Retry(CorruptBatchError);
-            return false;
         }
 
-        (_unconfirmed, _sourceEnd) = (_unconfirmed is null ? first : null, sourceEnd);
-        return _unconfirmed is null;
+        return false;
     }
 
     private long GetStartToFollow(in FetchResponseCursor response, long end)
@@ -429,7 +442,7 @@ internal sealed class MirroredPartition
 
     private void Leave()
     {
-        _unconfirmed = null;
+        Gap = null;
         _followersTimer.Cancel();
         _replica.Mirror?.Progress.IsFetching = false;
         (var fetcher, _fetcher) = (_fetcher, null);

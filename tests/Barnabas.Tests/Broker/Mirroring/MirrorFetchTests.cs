@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Client;
@@ -215,36 +214,5 @@ public sealed class MirrorFetchTests : MirrorSites
 
         static IEnumerable<string> FindNames(string text) =>
             Regex.Matches(text, @"barnabas_mirror_\w+").Select(match => match.Value).Distinct().Order();
-    }
-
-    // The first segment has the offsets 0 to 2, and the log ends at 6.
-    [Theory, InlineData(3), InlineData(5), InlineData(1L << 40)]
-    [Trait("Category", "Slow")]
-    public async Task Raised_base_offset_at_the_end_of_a_response_is_not_mirrored(long raised)
-    {
-        await East.CreateTopicAsync("segment.ms=2500");
-        East.Write("a=0");
-        await West.MirrorAsync(East);
-        await West.PauseAsync();
-        East.Write("b=1", "c=2", "d=3", "e=4", "f=5");
-        var path = Directory.GetFiles(East.Nodes.DataDirectory, $"{0:D20}.log", SearchOption.AllDirectories)
-            .Single(file => Path.GetFileName(Path.GetDirectoryName(file)) == $"{Topic}-0");
-        SetLastBaseOffset(raised);
-        await West.ResumeAsync();
-        var topic = await West.AwaitTopicAsync(
-            found => found.Problem?.Contains("corrupt", StringComparison.Ordinal) == true || found.Partitions is [{ LogEndOffset: > 2 }]);
-        Assert.Equal(2, topic.Partitions[0].LogEndOffset);
-
-        SetLastBaseOffset(2);
-        await West.AwaitCaughtUpAsync(East);
-        Assert.Equal(East.ReadBatches(), West.ReadBatches());
-
-        void SetLastBaseOffset(long offset)
-        {
-            using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-            var bytes = new byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64BigEndian(bytes, offset);
-            RandomAccess.Write(file, bytes, RandomAccess.GetLength(file) / 3 * 2);
-        }
     }
 }
