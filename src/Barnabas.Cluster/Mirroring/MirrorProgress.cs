@@ -42,8 +42,8 @@ public sealed class MirrorProgress
     /// <summary>Why the partition cannot be mirrored any further, or null. The shard also sets it.</summary>
     public string? Failure { get => _failure; set => _failure = value; }
 
-    /// <summary>Records a response that was applied to a log that now ends at <paramref name="logEnd"/>.</summary>
-    public void OnResponse(long sourceEnd, long logEnd, long nowUs)
+    /// <summary>Records a response that was applied to a log that now ends at <paramref name="logEnd"/>, and replaces the error.</summary>
+    public void OnResponse(long sourceEnd, long logEnd, long nowUs, string? error = null)
     {
         if (sourceEnd != _sourceEnd)
         {
@@ -53,7 +53,7 @@ public sealed class MirrorProgress
 
         Volatile.Write(ref _responseUs, nowUs);
         Volatile.Write(ref _caughtUpUs, logEnd >= sourceEnd ? nowUs : _caughtUpUs);
-        _error = null;
+        _error = error;
     }
 
     /// <summary>Records that another broker of the source has confirmed the leader, in response to a request at that time.</summary>

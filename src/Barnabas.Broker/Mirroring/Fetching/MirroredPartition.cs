@@ -43,6 +43,9 @@ internal sealed class MirroredPartition
     private RecordBatchHeader? _last;
     private FetchedBatches _appending;
 
+    // The log end offset at the last corrupt batch. A retry first receives intact responses, which must not clear the error.
+    private long? _corruptEnd;
+
     // The local log end offset; the fetch offset, which is lower while verifying; the end that the followers must reach.
     private long _end = -1, _offset, _awaitedEnd;
     private long _sourceEnd = -1, _sourceStart, _copyStartMs;
@@ -76,7 +79,8 @@ internal sealed class MirroredPartition
 
     private MirrorProgress Progress => _replica.Mirror!.Progress;
 
-    private string CorruptBatchError => $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}";
+    private string? CorruptBatchError =>
+        _corruptEnd != _end ? null : $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}";
 
     private bool IsVerifying => _offset < _end;
 
@@ -170,7 +174,7 @@ internal sealed class MirroredPartition
     {
         if (_sourceEnd >= 0)
         {
-            Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs);
+            Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs, CorruptBatchError);
             Progress.IsFetching = _fetcher is not null;
         }
     }
@@ -208,7 +212,8 @@ internal sealed class MirroredPartition
     {
         if (!RecordBatchHeader.TryRead(records, out var first) || first.SizeBytes > records.Length)
         {
-            Progress.Error = sourceEnd < _end ? $"the source's partition {Key.Partition} ends at {sourceEnd}, before offset {_end}" : null;
+            Progress.Error = sourceEnd < _end ? $"the source's partition {Key.Partition} ends at {sourceEnd}, before offset {_end}"
+                : CorruptBatchError;
             return -1;
         }
 
@@ -251,9 +256,10 @@ internal sealed class MirroredPartition
             var start = GetStartToFollow(response, batches.Last?.NextOffset ?? _offset);
             var emptyUntil = batches.Length == 0 && _offset > _end && response.HighWatermark == _offset ? _offset : 0;
             (_sourceEnd, _mismatchCount) = (response.HighWatermark, 0);
+            _corruptEnd = _sourceEnd > _end ? _corruptEnd : null;
             if (batches.Length == 0 && emptyUntil == 0 && start <= _sourceStart)
             {
-                _errorCount = 0;
+                _errorCount = _corruptEnd == _end ? _errorCount : 0;
                 OnUnchanged();
                 return;
             }
@@ -293,6 +299,7 @@ internal sealed class MirroredPartition
         if (result == GapCheckResult.Contradicted)
         {
             // The source's cleaner may have changed the batch meanwhile, so this does not fail the topic.
+            _corruptEnd = _end;
             Retry(CorruptBatchError);
         }
 
@@ -329,7 +336,8 @@ internal sealed class MirroredPartition
         }
         else if (_fetcher is not null)
         {
-            Retry(_task.Error == ErrorCode.CorruptMessage ? CorruptBatchError : _replica.Mirror!.FindWriteObstacle());
+            _corruptEnd = _task.Error == ErrorCode.CorruptMessage ? _end : null;
+            Retry(CorruptBatchError ?? _replica.Mirror!.FindWriteObstacle());
         }
 
         fetcher.OnAppendDone();

@@ -108,8 +108,15 @@ public sealed class MirrorGapTests : MirrorSites
             || found.Partitions.Any(partition => partition.LogEndOffset > end));
         Assert.Equal(end, topic.Partitions[0].LogEndOffset);
 
+        // The intact responses of a retry must not clear the error.
+        for (var round = 0; round < 5; round++)
+        {
+            Assert.NotNull((await West.AwaitSynchronizationAsync()).Topics[0].Problem);
+        }
+
         SetBaseOffset(offset);
         await West.AwaitCaughtUpAsync(source);
+        await West.AwaitTopicAsync(found => found.Problem is null);
         Assert.Equal(source.ReadBatches(), West.ReadBatches());
 
         void SetBaseOffset(long value)
