@@ -13,6 +13,10 @@ namespace Barnabas.Cluster.Replication;
 /// </summary>
 internal sealed class FollowerAppender(Replica replica)
 {
+    // The leader epoch in which the unverifiable records were discarded. Their replacements come from that leader, and discarding them too
+    // would never end if its high watermark waits for this follower.
+    private int _verifiedEpoch = -1;
+
     /// <summary>The latest high watermark from this epoch's leader.</summary>
     public long HighWatermark { get; private set; }
 
@@ -38,6 +42,7 @@ internal sealed class FollowerAppender(Replica replica)
         if (error == ErrorCode.None && FindUnverifiableOffset(response) is { } offset)
         {
             error = Truncate(response, new EpochEntry(response.LastEpoch, offset));
+            _verifiedEpoch = error == ErrorCode.None ? response.LeaderEpoch : _verifiedEpoch;
             return error == ErrorCode.None ? ErrorCode.OffsetOutOfRange : error;
         }
 
@@ -125,7 +130,7 @@ internal sealed class FollowerAppender(Replica replica)
     {
         var (view, config) = (replica.View, replica.State.Config);
         var committed = Math.Max(view.HighWatermark, view.FirstDirtyOffset);
-        if (response.LastEpoch >= response.LeaderEpoch || committed >= response.FetchOffset)
+        if (response.LastEpoch >= response.LeaderEpoch || committed >= response.FetchOffset || response.LeaderEpoch == _verifiedEpoch)
         {
             return null;
         }

@@ -488,6 +488,23 @@ public sealed class ReplicaTests
         Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
     }
 
+    // Below min.insync.replicas, the leader's high watermark stays stale until this follower has caught up.
+    [Fact]
+    public void Follower_fetches_its_uncommitted_records_again_only_once_per_leader_epoch()
+    {
+        using var fixture = new ReplicaFixture(LogConfig.Default, isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 4, offset: 0);
+        fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
+        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 2, highWatermark: 1));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 2, highWatermark: 1));
+        Assert.Equal(4, fixture.View.LogEndOffset);
+
+        fixture.UpdateState(s => s with { LeaderId = 3, LeaderEpoch = 7, PartitionEpoch = 2, Isr = [3] });
+        fixture.Replicate(epoch: 6, offset: 5, fetchOffset: 4, highWatermark: 1);
+        Assert.Equal(1, fixture.View.LogEndOffset);
+    }
+
     [Fact]
     public void Follower_behind_the_leaders_log_start_restarts_its_log_there()
     {
