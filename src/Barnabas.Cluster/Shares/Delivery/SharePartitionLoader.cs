@@ -49,7 +49,9 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         Send(ShareStateRequest.Read(partition.Key, epoch), OnRead, isOwnEpoch ? null : OnFenced);
 
         // Another leader has stored its epoch since the summary, or an initialization has reset the stored epoch but not the fencing.
-        void OnFenced() => Send(ShareStateRequest.ReadSummary(partition.Key), current => Read(term, current, partition.LeaderEpoch));
+        // A Kafka coordinator then keeps the epoch 0 until a higher epoch reads, so the state may even be this leader's own.
+        void OnFenced() => Send(ShareStateRequest.ReadSummary(partition.Key), current =>
+            Read(term, current.LeaderEpoch == 0 ? current with { LeaderEpoch = partition.LeaderEpoch } : current, partition.LeaderEpoch));
 
         void OnRead(ShareStateResult state)
         {

@@ -166,6 +166,30 @@ public sealed class ShareLoadingTests
         Assert.Equal("7-7#1", share.Fetch("a").Result);
     }
 
+    // A write without a read leaves the same state as a Kafka coordinator, which does not store a leader's epoch a second time.
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void State_that_a_later_leader_stored_with_the_epoch_of_a_seek_is_kept(bool changesLeader)
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var epoch = share.Topic.State.LeaderEpoch;
+        share.Append(4);
+        share.Call(ShareStateRequest.Read(share.Key, epoch));
+        share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 2, startOffset: 5));
+        share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+        {
+            StateEpoch = 2, LeaderEpoch = epoch, StartOffset = 5, Ranges = [new(5, 6, DeliveryState.Acknowledged, 1)],
+        });
+        if (changesLeader)
+        {
+            share.ChangeLeader(share.Topic, isLeader: true);
+        }
+
+        Assert.Equal("7-7#1", share.Fetch("a").Result);
+        Assert.Empty(share.Reports);
+    }
+
     [Fact]
     public void Seek_takes_effect_while_a_dead_letter_is_retried()
     {
