@@ -1,6 +1,6 @@
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline.State;
-using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Runtime;
 
 namespace Barnabas.Connect.Tests.Databases;
 
@@ -56,6 +56,7 @@ public sealed class CutOverTests
     [InlineData("RENAME TABLE t TO _t_old; CREATE TABLE t (id int PRIMARY KEY)")]
     [InlineData("RENAME TABLE t TO _t_old; RENAME TABLE a TO t")]
     [InlineData("RENAME TABLE t TO _t_old, a TO t")]
+    [InlineData("RENAME TABLE a TO _a_old; RENAME TABLE t TO a; RENAME TABLE _a_old TO t")]
     [InlineData("RENAME TABLE t TO _t_old, a TO t, _t_old TO a")]
     public async Task Rename_to_a_working_name_is_published_if_an_ordinary_table_takes_the_name(string sql)
     {
@@ -66,17 +67,47 @@ public sealed class CutOverTests
     }
 
     [Theory]
-    [InlineData("DROP TABLE t; RENAME TABLE _t_gho TO t", "_t_gho")]
-    [InlineData("RENAME TABLE t TO backup, _t_gho TO t", "backup")]
-    public async Task Cut_over_to_a_table_that_consumers_lack_stops_the_capture(string sql, string excluded)
+    [InlineData(Engine.MySql, "DROP TABLE t; RENAME TABLE _t_gho TO t", "t", "_t_gho")]
+    [InlineData(Engine.MariaDb, "RENAME TABLE t TO spare; RENAME TABLE _t_gho TO t", "t", "_t_gho")]
+    [InlineData(Engine.MariaDb, "RENAME TABLE t TO backup, _t_gho TO t", "backup", "backup")]
+    public async Task Cut_over_with_a_table_that_consumers_lack_warns_and_continues(Engine engine, string sql, string table, string missing)
     {
-        await using var capture = await StartAsync(Engine.MariaDb, Hashed);
-        await capture.StopAsync();
-        capture.Query(Copy + sql);
-        Assert.Contains($"add {capture.Schema}.{excluded} to tables.exclude", await capture.FailAsync());
+        await using var capture = await StartAsync(engine, null, @"@\.(t|backup|marker)", SnapshotMode.Initial);
+        await capture.SyncAsync(Copy + sql);
 
-        capture.Select(excludedTables: $"@.{excluded}");
+        Assert.Contains($"create {capture.Schema}.{missing} there", capture.Warnings);
+        Assert.Equal(["1", "2", "3"], await ReadAfterLastAsync(capture, "TRUNCATE", table));
+    }
+
+    [Theory]
+    [InlineData(Engine.MySql, "DROP TABLE _t_old")]
+    [InlineData(Engine.MariaDb, "RENAME TABLE _t_old TO spare")]
+    public async Task Table_that_is_removed_through_a_working_name_is_truncated(Engine engine, string sql)
+    {
+        await using var capture = await StartAsync(engine, null, "@.t,@.marker");
+        await capture.SyncAsync($"RENAME TABLE t TO _t_old; {sql}");
+
+        Assert.Empty(await ReadAfterLastAsync(capture, "TRUNCATE"));
+    }
+
+    [Fact]
+    public async Task Withheld_rename_is_discarded_after_a_rollback_to_the_first_release()
+    {
+        await using var capture = await StartAsync(Engine.MySql, Ordered, "@.t,@.marker");
+        await capture.SyncAsync(Copy + "RENAME TABLE t TO _t_del");
+        await capture.StopAsync();
+
+        // The first release consumes the second half, and leaves the entry of the first half.
+        capture.Query("SET sql_log_bin = 0; RENAME TABLE _t_gho TO t; SET sql_log_bin = 1");
+        await capture.DowngradeStateAsync();
         await capture.StartAsync();
+        var warnings = capture.Warnings;
+        await capture.StopAsync();
+        await capture.StartAsync();
+        await capture.SyncAsync("CREATE TABLE IF NOT EXISTS t (id int PRIMARY KEY); DROP TABLE _t_del");
+
+        await AssertConvergesAsync(capture, "t");
+        Assert.Contains($"discards the withheld rename of {capture.Schema}.t", warnings);
     }
 
     [Theory]
@@ -95,20 +126,53 @@ public sealed class CutOverTests
         await AssertConvergesAsync(capture, "t");
     }
 
-    [Fact]
-    public void Refill_does_not_resume_after_a_value_of_the_previous_key()
+    [Theory]
+    [InlineData("")]
+    [InlineData("INSERT INTO t (id) VALUES (4)")]
+    public async Task Refill_starts_again_without_a_truncation_if_the_key_changes_midway(string change)
     {
-        var stored = new StoredTable("shop", "t", TableStage.Pending) { KeyDefinition = "previous", AfterKey = "5", Rows = 5 };
-        var ledger = new SnapshotLedger([stored], SnapshotMode.Never);
+        await using var capture = await StartAsync(Engine.MariaDb, Ordered);
+        await capture.StopAsync();
+        var table = new StoredTable(capture.Schema, "t", TableStage.Pending) { KeyDefinition = "previous", AfterKey = "0:32", Rows = 2 };
+        var options = new Client.ProducerOptions { BootstrapServers = capture.Rig.Bootstrap };
+        await using (var producer = new Client.Producer<string, byte[]>(options))
+        {
+            var clients = new KafkaClients(ConnectorKind.Capture, capture.Settings.Name, capture.Settings.Kafka);
+            await producer.SendAsync(clients.StateTopic, StateRecords.GetKey(table.Name), StateRecords.Write(table));
+        }
 
-        Assert.True(ledger.ObserveRow(new Table(stored.Name, [new Column("id", default)], [0])));
-        Assert.Null(ledger[stored.Name].AfterKey);
+        capture.Query("ALTER TABLE t MODIFY id varchar(9);" + change);
+        await capture.StartAsync();
+
+        Assert.Equal(capture.Query("SELECT id FROM t ORDER BY id"), (await ReadAfterLastAsync(capture, "ALTER")).Distinct());
+        Assert.DoesNotContain(await capture.ReadAsync(), message => $"{message.Value!["type"]}" == "TRUNCATE");
+        Assert.Contains("has rows with the previous key", capture.Warnings);
     }
 
-    private static async Task<LiveCapture> StartAsync(Engine engine, CanalRouting? routing, string tables = @"@\..*")
+    [Fact]
+    public async Task Refill_of_a_changed_table_without_a_key_has_each_row_once_after_a_truncation()
+    {
+        await using var capture = await StartAsync(Engine.MariaDb, Ordered);
+        await capture.StopAsync();
+        capture.Query(Copy + "ALTER TABLE _t_gho DROP PRIMARY KEY; RENAME TABLE t TO _t_del, _t_gho TO t; INSERT INTO t VALUES (3)");
+        await capture.StartAsync();
+
+        Assert.Equal(["1", "2", "3", "3"], await ReadAfterLastAsync(capture, "TRUNCATE"));
+    }
+
+    /// <summary>Returns the sorted IDs that are inserted into a table after its last message of a type.</summary>
+    private static async Task<List<string>> ReadAfterLastAsync(LiveCapture capture, string type, string table = "t") =>
+    [
+        .. (await capture.ReadAsync()).Select(message => message.Value!).Where(value => $"{value["table"]}" == table)
+            .Reverse().TakeWhile(value => $"{value["type"]}" != type).Where(value => $"{value["type"]}" == "INSERT")
+            .Select(value => $"{value["data"]![0]!["id"]}").Order(),
+    ];
+
+    private static async Task<LiveCapture> StartAsync(
+        Engine engine, CanalRouting? routing, string tables = @"@\..*", SnapshotMode snapshot = SnapshotMode.Never)
     {
         var capture = await LiveCapture.CreateAsync(engine, Tables);
-        capture.Settings = capture.Settings with { Format = CaptureFormat.Canal, Canal = routing, Snapshot = SnapshotMode.Never };
+        capture.Settings = capture.Settings with { Format = CaptureFormat.Canal, Canal = routing, Snapshot = snapshot };
         capture.Select(tables);
         await capture.StartAsync();
         await capture.SyncAsync(Rows);

@@ -50,6 +50,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
             _context = new StreamContext(connector, _control, columns.Filter, _closing.Token)
             {
                 ServerId = probe.ServerId, Columns = columns, ChangedTables = _changed, Router = new Router(settings),
+                HasFingerprint = checkpoint.Position.Fingerprint is not null,
             };
             _stream = replicaId == 0
                 ? BinlogStream.StartFinite(connector.Open(_closing.Token), Position.ToSet())

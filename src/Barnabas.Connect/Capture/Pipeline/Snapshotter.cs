@@ -1,5 +1,4 @@
 using Barnabas.Base.Text;
-using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -275,15 +274,10 @@ internal sealed class Snapshotter(
         var table = tables[definition.Name];
         if (!table.TruncatesFirst && table.KeyDefinition is { } key && key != definition.KeyDefinition)
         {
-            // A refill must not truncate the rows that the topic had before it.
-            if (activation.Settings.Snapshot == SnapshotMode.Never && table.Rows == 0)
+            if (!tables.TryRepeat(table.Name))
             {
                 activation.WarnOfOmittedSnapshot(table.Name, $"The topic of {table.Name} has rows with the previous key");
                 tables.Set(table with { KeyDefinition = definition.KeyDefinition });
-            }
-            else
-            {
-                tables.Set(StoredTable.Repeat(table.Name));
             }
 
             return false;

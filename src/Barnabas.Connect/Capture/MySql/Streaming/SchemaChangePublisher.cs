@@ -101,8 +101,8 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         }
 
         change.Sql = omitted.Count == 0 ? change.Sql : FormatRename(renames);
-        renames.RemoveAll(pair => !context.PublishesDdl(pair.From) && !context.PublishesDdl(pair.To));
         PublishWithheld(change, renames.SelectMany(pair => new[] { pair.From, pair.To }));
+        renames.RemoveAll(pair => !context.PublishesDdl(pair.From) && !context.PublishesDdl(pair.To));
         renames.ForEach(pair => Write(change, context.PublishesDdl(pair.To) ? pair.To : pair.From, DdlKind.RenameTable));
         foreach (var table in vacated.Where(table => !origins.ContainsKey(table) && context.IsCaptured(table)))
         {
@@ -128,7 +128,6 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
     }
 
     /// <summary>Returns the old and the new name of each table that consumers must not move, so that they keep their rows.</summary>
-    /// <exception cref="ConnectException">Consumers would receive the rows of a table that they do not have.</exception>
     private Dictionary<TableName, TableName> FindOmitted(Dictionary<TableName, TableName> origins, string? sql)
     {
         // A table stays if an unsafe copy replaces it. While its name is unused, only its new name shows that a cut-over has begun.
@@ -136,18 +135,20 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
             .Where(move => context.IsUnsafeSwap(move.From, move.To)
                 || context.IsUnsafeSwap(origins.GetValueOrDefault(move.From, move.To), move.From))
             .ToDictionary();
-        foreach (var (from, to) in omitted)
+        foreach (var (from, to) in omitted
+            .Where(move => context.IsCaptured(move.Value) && !omitted.ContainsKey(move.Value) && !withheld.Contains(move.Value)).ToList())
         {
-            if (context.IsCaptured(to) && !omitted.ContainsKey(to) && !withheld.Contains(to))
+            // Consumers have no table with the new name, so omitting the rename of a copy would protect no rows.
+            var isCopy = !context.IsCaptured(from);
+            if (isCopy)
             {
-                var remedy = context.IsCaptured(from)
-                    ? $"To continue without that table, add {to} to tables.exclude."
-                    : $"To publish the rename, add {from} to tables.exclude. If a consumer executes DDL, first create {from} there, "
-                        + $"and request a snapshot of {to} after the consumer has executed the rename.";
-                throw new ConnectException(
-                    $"An online schema change renames {from} to {to}. Canal's consumers cannot execute it safely, and would otherwise "
-                    + $"have no table for the rows of {to}. {remedy} The statement is: {sql}");
+                omitted.Remove(from);
             }
+
+            sink.Warn(
+                $"An online schema change renames {from} to {to}, and Canal's consumers may have no table for the rows of {to}. If a "
+                + $"consumer that executes DDL lacks the table, create {(isCopy ? from : to)} there. Request a snapshot of {to} after "
+                + $"that consumer has caught up. The statement is: {sql}");
         }
 
         return omitted;

@@ -35,6 +35,9 @@ internal sealed class StreamContext(
 
     public required Router Router { get; init; }
 
+    /// <summary>False if the stored position has no fingerprint, as after a rollback to the first release.</summary>
+    public required bool HasFingerprint { get; init; }
+
     /// <summary>The objects that existed when the session began.</summary>
     public IReadOnlyList<CatalogObject> InitialObjects { get; } = Catalog.ListObjects(session);
 

@@ -20,6 +20,7 @@ internal sealed class TransactionReader : IDisposable
     private readonly TransactionPublisher _publisher;
     private readonly PreparedTransactions _prepared;
     private readonly OtherObjects _objects;
+    private readonly WithheldRenames _withheld;
     private readonly NameFollower _names;
     private readonly Action<string, byte[]?> _setState;
     private readonly EventSpool _spool = new();
@@ -39,8 +40,8 @@ internal sealed class TransactionReader : IDisposable
         _objects = new OtherObjects(context, _layouts, checkpoint.State, sink);
         _names = new NameFollower(context);
         _setState = sink.SetState;
-        var withheld = new WithheldRenames(context, checkpoint.State, sink);
-        _publisher = new TransactionPublisher(context, _tables, _layouts, withheld, sink, cancellationToken);
+        _withheld = new WithheldRenames(context, checkpoint.State, sink);
+        _publisher = new TransactionPublisher(context, _tables, _layouts, _withheld, sink, cancellationToken);
         _prepared = new PreparedTransactions(checkpoint.State, sink);
     }
 
@@ -171,6 +172,7 @@ internal sealed class TransactionReader : IDisposable
 
     private bool IsCaptured(Statement statement) => statement.Tables.Any(
         table => (statement.Kind == StatementKind.Truncate ? _context.IsCaptured(table) : _context.PublishesDdl(table))
+            || (statement.Kind is StatementKind.DropTable or StatementKind.RenameTable && _withheld.Find(table).Count > 0)
             || (table.Name == "" && _layouts.GetTables(table.Schema).Count > 0));
 
     private void AddSavepoint(string name)

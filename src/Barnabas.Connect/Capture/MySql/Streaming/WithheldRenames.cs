@@ -23,13 +23,18 @@ internal sealed class WithheldRenames
         {
             var names = Encoding.UTF8.GetString(value).Split('\0');
             var table = new TableName(names[0], names[1]);
-            if (context.IsCaptured(table))
+
+            // The first release keeps an entry while it passes the end of the cut-over. That entry would later remove a live table.
+            if (context.IsCaptured(table) && context.HasFingerprint)
             {
                 _targets[table] = new TableName(names[2], names[3]);
             }
             else
             {
                 sink.SetState(key, null);
+                sink.Warn(
+                    $"The capture discards the withheld rename of {table}, because the table is no longer captured or an earlier version "
+                    + "has run. If that rename was not part of an online schema change, consumers still have the table's former rows.");
             }
         }
     }

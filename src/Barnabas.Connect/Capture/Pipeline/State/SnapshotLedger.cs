@@ -177,7 +177,7 @@ internal sealed class SnapshotLedger
         else if (table is { Stage: not TableStage.Gone, TruncatesFirst: false } && table.KeyDefinition != definition.KeyDefinition)
         {
             isRedefined = table.KeyDefinition is not null;
-            Set(table with { KeyDefinition = definition.KeyDefinition, AfterKey = isRedefined ? null : table.AfterKey });
+            Set(table with { KeyDefinition = definition.KeyDefinition });
         }
 
         _lastObserved = definition;
