@@ -90,10 +90,14 @@ internal sealed class FollowerAppender(Replica replica)
             if (end <= leaderStartOffset || isCleanedBeyondEnd)
             {
                 log.TruncateFully(leaderStartOffset, replica.Shard.Loop.NowWallMs);
+                return;
             }
-            else
+
+            // A truncation removes whole batches, and DeleteRecords can have moved the log start offset into the first of them.
+            log.TruncateTo(end);
+            if (log.LogEndOffset < view.LogStartOffset && view.LogStartOffset <= end)
             {
-                log.TruncateTo(end);
+                log.TruncateFully(view.LogStartOffset, replica.Shard.Loop.NowWallMs);
             }
         });
     }

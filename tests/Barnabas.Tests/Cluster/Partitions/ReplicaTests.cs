@@ -506,6 +506,16 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public void Truncation_to_a_log_start_offset_inside_a_batch_keeps_that_offset_and_the_high_watermark()
+    {
+        using var fixture = new ReplicaFixture(LogConfig.Default, isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 4, offset: 0, records: 3, highWatermark: 1, leaderStart: 1);
+        Assert.Equal(1, fixture.View.LogStartOffset);
+        Assert.Equal(ErrorCode.None, fixture.Truncate(epoch: 4, endOffset: 1));
+        Assert.Equal((1, 1, 1), (fixture.View.LogStartOffset, fixture.View.HighWatermark, fixture.View.LogEndOffset));
+    }
+
+    [Fact]
     public void Follower_behind_the_leaders_log_start_restarts_its_log_there()
     {
         using var fixture = new ReplicaFixture(isLeader: false, isr: [2]);
