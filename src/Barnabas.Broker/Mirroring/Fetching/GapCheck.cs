@@ -21,9 +21,11 @@ internal enum GapCheckResult
 /// </summary>
 /// <param name="batch">The batch.</param>
 /// <param name="responseBytes">The size limit of an ordinary response.</param>
-internal sealed class GapCheck(RecordBatchHeader batch, int responseBytes)
+/// <param name="networkBytes">The size of a response that the network delivers in time.</param>
+internal sealed class GapCheck(RecordBatchHeader batch, int responseBytes, int networkBytes)
 {
-    private const int Growth = 4;
+    /// <summary>A check discards up to three batches. With only one pair in a response, it would waste most of a rate limit.</summary>
+    private const int PairsPerResponse = 3;
 
     /// <summary>The fetch offset: first the offset after the batch, and then its last offset.</summary>
     public long Offset { get; private set; } = batch.NextOffset;
@@ -37,9 +39,11 @@ internal sealed class GapCheck(RecordBatchHeader batch, int responseBytes)
         var hasBatch = RecordBatchHeader.TryRead(records, out var first);
         if (Offset == batch.NextOffset)
         {
+            var pairBytes = batch.SizeBytes + (hasBatch ? first.SizeBytes : 0);
+            var preferredBytes = Math.Clamp(PairsPerResponse * pairBytes, responseBytes, networkBytes);
+
             // This finds a partial overlap even if the source never sends both batches in one response.
-            return hasBatch && first.BaseOffset < Offset ? GapCheckResult.Contradicted
-                : FetchAgain(Math.Max(responseBytes, batch.SizeBytes + (hasBatch ? first.SizeBytes : 0)));
+            return hasBatch && first.BaseOffset < Offset ? GapCheckResult.Contradicted : FetchAgain(Math.Max(pairBytes, preferredBytes));
         }
 
         if (!hasBatch || (first.BaseOffset, first.Crc) != (batch.BaseOffset, batch.Crc))
@@ -49,7 +53,8 @@ internal sealed class GapCheck(RecordBatchHeader batch, int responseBytes)
 
         // A batch whose offsets are covered completely may be reachable only by reading past this one, and its size is unknown. The last
         // batch of a segment stays alone, but an offset of the next segment would not have returned it.
-        return isSingleBatch && MaxBytes < MirrorFetchers.MaxResponseBytes ? FetchAgain((long)MaxBytes * Growth) : GapCheckResult.Confirmed;
+        return isSingleBatch && MaxBytes < MirrorFetchers.MaxResponseBytes ? FetchAgain(MirrorFetchers.MaxResponseBytes)
+            : GapCheckResult.Confirmed;
     }
 
     private GapCheckResult FetchAgain(long maxBytes)

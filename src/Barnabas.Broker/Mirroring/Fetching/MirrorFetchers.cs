@@ -32,7 +32,6 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     private LoopTimer? _checkTimer;
     private List<MirroredPartition> _unplaced = [];
     private bool _isLookingUp;
-    private int _responseBytes = MaxResponseBytes;
     private long _paidUntilUs = RateLimiter.InitialState;
 
     public SourceCluster Source => source;
@@ -49,8 +48,11 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     /// <summary>The time until the rate limit allows the next fetch.</summary>
     public long ThrottleMs => (RateLimiter.GetWaitUs(_paidUntilUs, Loop.NowUs) + 999) / 1000;
 
+    /// <summary>The size of a response that the network is expected to deliver in time.</summary>
+    public int NetworkBytes { get; private set; } = MaxResponseBytes;
+
     /// <summary>The size limit of a fetch response. The source exceeds it only for a single batch.</summary>
-    public int ResponseBytes => (int)Math.Clamp(Config.MaxBytesPerSecond / 8, 1, _responseBytes);
+    public int ResponseBytes => (int)Math.Clamp(Config.MaxBytesPerSecond / 8, 1, NetworkBytes);
 
     /// <summary>Replaces the settings and the set of partitions.</summary>
     public void Assign(MirrorConfig latest, IReadOnlyList<MirrorAssignment> assignments) => Loop.Post(new ActionTask(() =>
@@ -73,7 +75,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     /// <summary>Counts fetched bytes against the rate limit. A large response that was fast raises the size limit again.</summary>
     public void OnFetched(int bytes, bool isFast)
     {
-        _responseBytes = isFast && bytes > _responseBytes / 4 ? Math.Min(MaxResponseBytes, _responseBytes * 2) : _responseBytes;
+        NetworkBytes = isFast && bytes > NetworkBytes / 4 ? Math.Min(MaxResponseBytes, NetworkBytes * 2) : NetworkBytes;
         if (Config.MaxBytesPerSecond != long.MaxValue)
         {
             _paidUntilUs = new RateLimiter(Config.MaxBytesPerSecond, MaxBurstUs, MaxDebtUs).Charge(_paidUntilUs, bytes, Loop.NowUs);
@@ -81,7 +83,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     }
 
     /// <summary>Lowers the size limit, because a slow network might never deliver a full response in time.</summary>
-    public void OnFetchTimedOut() => _responseBytes = Math.Max(MinResponseBytes, _responseBytes / 4);
+    public void OnFetchTimedOut() => NetworkBytes = Math.Max(MinResponseBytes, NetworkBytes / 4);
 
     /// <summary>Looks up a partition's leader in the source, and then adds the partition to a fetcher.</summary>
     public void Place(MirroredPartition partition)

@@ -284,7 +284,7 @@ internal sealed class MirroredPartition
         }
         else if (batches is { IsSingle: true, Last: { } batch } && (batch.BaseOffset > _end || lacksLastBatch))
         {
-            Gap = new GapCheck(batch, _owner.ResponseBytes);
+            Gap = new GapCheck(batch, _owner.ResponseBytes, _owner.NetworkBytes);
             result = batch.BaseOffset < sourceEnd - batch.LastOffsetDelta ? GapCheckResult.Pending : GapCheckResult.Contradicted;
         }
 
