@@ -38,6 +38,7 @@ public sealed class CutOverTests
         await capture.StartAsync();
 
         await AssertConvergesAsync(capture, "t");
+        Assert.DoesNotContain("create or drop", capture.Warnings);
     }
 
     [Theory]
@@ -88,6 +89,41 @@ public sealed class CutOverTests
         await capture.SyncAsync($"RENAME TABLE t TO _t_old; {sql}");
 
         Assert.Empty(await ReadAfterLastAsync(capture, "TRUNCATE"));
+    }
+
+    [Fact]
+    public async Task Withheld_rename_does_not_remove_a_partition_that_has_taken_the_name()
+    {
+        await using var capture = await StartAsync(Engine.MariaDb, null, "@.t,@.marker", SnapshotMode.Initial);
+        await capture.SyncAsync("""
+            ALTER TABLE a PARTITION BY LIST (id) (PARTITION p VALUES IN (7), PARTITION q VALUES IN (8));
+            RENAME TABLE t TO _t_old; ALTER TABLE a CONVERT PARTITION p TO TABLE t
+            """);
+        await capture.SyncAsync("DROP TABLE _t_old");
+
+        Assert.Equal(["7"], await ReadAfterLastAsync(capture, "TRUNCATE"));
+    }
+
+    [Theory]
+    [MemberData(nameof(LiveCapture.BinlogEngines), MemberType = typeof(LiveCapture))]
+    public async Task Withheld_rename_precedes_a_statement_that_copies_its_table(Engine engine)
+    {
+        await using var capture = await StartAsync(engine, Ordered, @"@\.(t|b|marker)");
+        await capture.SyncAsync("RENAME TABLE t TO _t_old; CREATE TABLE b LIKE _t_old; INSERT INTO b VALUES (4)");
+
+        await AssertConvergesAsync(capture, "b");
+    }
+
+    [Theory]
+    [InlineData(Engine.MySql, "RENAME TABLE t TO _t_old; CREATE TABLE t LIKE a; DROP TABLE _t_old")]
+    [InlineData(Engine.MariaDb, "CREATE TABLE b LIKE t; RENAME TABLE t TO _t_old, b TO t; DROP TABLE _t_old")]
+    [InlineData(Engine.MariaDb, Copy + "RENAME TABLE t TO _t_old, _t_gho TO t; CREATE TABLE b LIKE t; DROP TABLE b, _t_old")]
+    public async Task Published_statement_warns_of_a_table_whose_DDL_is_omitted(Engine engine, string sql)
+    {
+        await using var capture = await StartAsync(engine, Hashed);
+        await capture.SyncAsync(sql);
+
+        Assert.Contains($"create or drop {capture.Schema}._t_old there", capture.Warnings);
     }
 
     [Fact]

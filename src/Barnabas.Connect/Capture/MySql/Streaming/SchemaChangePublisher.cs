@@ -15,9 +15,11 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         change.MayHaveExisted = statement.MayHaveExisted;
         (change.Before, change.After, change.Sql, change.Thread, change.RowIndex) = (null, null, query.Sql, query.ThreadId, 0);
         var captured = statement.Tables.Where(context.PublishesDdl).ToList();
-        if (statement.Kind is StatementKind.CreateTable or StatementKind.DropTable or StatementKind.DropDatabase)
+        if (statement.Kind is not (StatementKind.RenameTable or StatementKind.DefineDatabase))
         {
-            PublishWithheld(change, statement.Tables);
+            var names = statement.Template is { } template ? [.. statement.Tables, template] : statement.Tables;
+            PublishWithheld(change, names);
+            WarnOfOmittedDdl(change, names);
         }
 
         switch (statement.Kind)
@@ -101,7 +103,9 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         }
 
         change.Sql = omitted.Count == 0 ? change.Sql : FormatRename(renames);
-        PublishWithheld(change, renames.SelectMany(pair => new[] { pair.From, pair.To }));
+        var names = renames.SelectMany(pair => new[] { pair.From, pair.To }).ToList();
+        PublishWithheld(change, names);
+        WarnOfOmittedDdl(change, names);
         renames.RemoveAll(pair => !context.PublishesDdl(pair.From) && !context.PublishesDdl(pair.To));
         renames.ForEach(pair => Write(change, context.PublishesDdl(pair.To) ? pair.To : pair.From, DdlKind.RenameTable));
         foreach (var table in vacated.Where(table => !origins.ContainsKey(table) && context.IsCaptured(table)))
@@ -162,11 +166,24 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         {
             withheld.Remove(rename.From);
             change.Sql = FormatRename([rename]);
+            WarnOfOmittedDdl(change, [rename.From, rename.To]);
             Write(change, rename.From, DdlKind.RenameTable);
             Remove(change, rename.From);
         }
 
         change.Sql = sql;
+    }
+
+    // A statement is published whole if the DDL of any of its tables is published.
+    private void WarnOfOmittedDdl(Change change, IReadOnlyList<TableName> names)
+    {
+        foreach (var table in names.Any(context.PublishesDdl) ? names.Distinct().Where(context.ConsumersLackDdl) : [])
+        {
+            sink.Warn(
+                $"The capture publishes a statement that names {table}, but omits the other DDL of that table. This statement or a later "
+                + $"one can fail in a consumer that executes DDL, unless you create or drop {table} there as in the database. "
+                + $"The statement is: {change.Sql}");
+        }
     }
 
     private void MarkChanged(TableName table)

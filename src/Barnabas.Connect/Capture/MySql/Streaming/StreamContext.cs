@@ -56,6 +56,10 @@ internal sealed class StreamContext(
         && WorkingTables.Contains(working) && !IsCaptured(working) && !Filter.ExcludesTable(working)
         && (!PublishesDdl(working) || Router.CanRowsOvertakeDdl(table, working));
 
+    /// <summary>Returns true if consumers may execute DDL, but do not receive that of a table.</summary>
+    public bool ConsumersLackDdl(TableName table) =>
+        Router.HasExecutableDdl && !PublishesDdl(table) && !(WorkingTables.Contains(table) && Filter.ExcludesTable(table));
+
     /// <summary>Returns the meaning of a statement, with the tables in the spelling that table maps have.</summary>
     public Statement Parse(QueryEvent query)
     {
