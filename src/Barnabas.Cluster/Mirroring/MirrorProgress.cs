@@ -12,6 +12,7 @@ public sealed class MirrorProgress
     private const long MaxCurrentAgeUs = 1_500_000;
 
     private long _sourceEnd = -1, _responseUs = -1, _confirmedUs = -1, _changedUs = -1, _caughtUpUs = -1, _lastTimestampMs = -1, _bytes;
+    private long _completeUs = -1;
     private volatile string? _error, _failure;
     private volatile bool _isFetching;
 
@@ -22,7 +23,7 @@ public sealed class MirrorProgress
     public long ResponseUs => Volatile.Read(ref _responseUs);
 
     /// <summary>The time until which <see cref="SourceEndOffset"/> is known to be that of the source's current leader.</summary>
-    public long CurrentUs => Math.Min(ResponseUs, Volatile.Read(ref _confirmedUs));
+    public long CurrentUs => Math.Min(Volatile.Read(ref _completeUs), Volatile.Read(ref _confirmedUs));
 
     /// <summary>The time of the first response with <see cref="SourceEndOffset"/>.</summary>
     public long ChangedUs => Volatile.Read(ref _changedUs);
@@ -55,6 +56,9 @@ public sealed class MirrorProgress
         Volatile.Write(ref _caughtUpUs, logEnd >= sourceEnd ? nowUs : _caughtUpUs);
         _error = error;
     }
+
+    /// <summary>Records that the high watermark of the last response includes all that the source's earlier leaders committed.</summary>
+    public void OnEndConfirmed() => Volatile.Write(ref _completeUs, _responseUs);
 
     /// <summary>Records that another broker of the source has confirmed the leader, in response to a request at that time.</summary>
     public void OnLeaderConfirmed(long timeUs) => Volatile.Write(ref _confirmedUs, Math.Max(_confirmedUs, timeUs));

@@ -113,6 +113,8 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
                 }
             }
 
+            SourceEndCheck.Send(source, partitions);
+
             // A fetch starts only now, because the source would otherwise hold the first partition's fetch while the others wait.
             _fetchers.ToList().ForEach(fetcher => fetcher.FetchNext());
             _isLookingUp = _unplaced.Count > 0;
@@ -130,6 +132,7 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
         if (_fetchers.Count > 0)
         {
             RequestMetadata([.. _partitions.Values], _checkRotation, static (_, _) => { });
+            SourceEndCheck.Send(source, _partitions.Values);
             ScheduleLeaderCheck();
         }
     }

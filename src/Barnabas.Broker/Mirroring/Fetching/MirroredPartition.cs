@@ -43,6 +43,10 @@ internal sealed class MirroredPartition
     private RecordBatchHeader? _last;
     private FetchedBatches _appending;
 
+    // The source leader's latest offset from a SourceEndCheck, and whether the leader has reported that it does not know that offset.
+    private long? _listedEnd;
+    private bool _isEndUnavailable;
+
     // The log end offset at the last corrupt batch. A retry first receives intact responses, which must not clear the error.
     private long? _corruptEnd;
 
@@ -77,10 +81,17 @@ internal sealed class MirroredPartition
 
     public SourcePosition Position => Gap is { } gap ? new(gap.Offset, -1, _leaderEpoch) : new(_offset, _lastEpoch, _leaderEpoch);
 
+    /// <summary>The source leader that has yet to pass a <see cref="SourceEndCheck"/>, or null.</summary>
+    public HostAndPort? UncheckedLeader => _listedEnd is null ? _fetcher?.Address : null;
+
     private MirrorProgress Progress => _replica.Mirror!.Progress;
 
     private string? CorruptBatchError =>
         _corruptEnd != _end ? null : $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}";
+
+    private string? UnavailableEndError => !_isEndUnavailable ? null
+        : $"the source's new leader of partition {Key.Partition} may have acknowledged records above its high watermark, "
+            + "until enough of its replicas are in sync";
 
     private bool IsVerifying => _offset < _end;
 
@@ -130,7 +141,24 @@ internal sealed class MirroredPartition
     public void Join(MirrorFetcher fetcher, int leaderEpoch)
     {
         (_fetcher, _leaderEpoch, _isBusy, _sourceStart) = (fetcher, leaderEpoch, false, 0);
+        (_listedEnd, _isEndUnavailable) = (null, false);
         fetcher.Add(this);
+    }
+
+    /// <summary>Handles the partition's result of a <see cref="SourceEndCheck"/> that was sent to the leader of an epoch.</summary>
+    public void OnEndListed(int leaderEpoch, ErrorCode error, long offset)
+    {
+        if (UncheckedLeader is null || leaderEpoch != _leaderEpoch)
+        {
+            return;
+        }
+
+        _listedEnd = error == ErrorCode.None ? offset : null;
+        _isEndUnavailable = error == ErrorCode.OffsetNotAvailable;
+        if (_listedEnd == _sourceEnd)
+        {
+            OnUnchanged();
+        }
     }
 
     /// <summary>Compares the leader that this partition fetches from with the metadata of the source.</summary>
@@ -174,8 +202,12 @@ internal sealed class MirroredPartition
     {
         if (_sourceEnd >= 0)
         {
-            Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs, CorruptBatchError);
+            Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs, CorruptBatchError ?? UnavailableEndError);
             Progress.IsFetching = _fetcher is not null;
+            if (_sourceEnd >= _listedEnd)
+            {
+                Progress.OnEndConfirmed();
+            }
         }
     }
 

@@ -61,6 +61,32 @@ public sealed class MirrorClusterTests
     }
 
     [Fact]
+    public async Task Planned_promotion_waits_while_a_new_source_leader_has_a_stale_high_watermark()
+    {
+        await using var east = await StartAsync("default.replication.factor=3 min.insync.replicas=3", count: 3);
+        await using var west = await StartAsync();
+        await east.CreateTopicAsync();
+        east.Write("a=0");
+        await west.MirrorAsync(east);
+
+        // The high watermark stays below this record until all three replicas are in sync again.
+        var leader = (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader!.Value;
+        var follower = (leader % 3) + 1;
+        await east.KillAsync(follower);
+        await OperatedCluster.UntilAsync(async () => (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Isr.Count == 2);
+        Assert.Equal(ErrorCode.None, east.Produce(east.CreateBatch(new BatchOptions(), "b=1"), acks: 1).ErrorCode);
+        await east.Nodes.StopAsync(leader);
+        await east.RestartAsync(leader);
+        await west.AwaitTopicAsync(topic => topic.Problem?.Contains("above its high watermark", StringComparison.Ordinal) == true);
+
+        var promotion = InProcessCommands.RunAsync(
+            ["mirror", "promote", MirrorSite.Mirror, "--idle-seconds", "0", "--execute", "--brokers", west.Nodes.BootstrapServers]);
+        await east.RestartAsync(follower);
+        Assert.True((await promotion).Code == 0, (await promotion).Errors);
+        Assert.Equal(2, west.CountRecords());
+    }
+
+    [Fact]
     public async Task Source_leader_that_is_cut_off_from_its_cluster_is_replaced_and_cannot_fail_the_topic()
     {
         await using var east = await StartAsync(Replicated, count: 3);

@@ -121,12 +121,13 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     public void Write(params string[] records) =>
         Array.ForEach(records, record => Assert.Equal(ErrorCode.None, Produce(CreateBatch(new BatchOptions(), record)).ErrorCode));
 
-    public ProduceResponse.PartitionProduceResponse Produce(byte[] batch, string topic = Topic) => CallLeader<ProduceResponse>(
-        new ProduceRequest
-        {
-            Acks = -1, TimeoutMs = 60_000, TopicData = [new() { Name = topic, PartitionData = [new() { Records = batch }] }],
-        },
-        9, response => response.Responses[0].PartitionResponses[0].ErrorCode).Responses[0].PartitionResponses[0];
+    public ProduceResponse.PartitionProduceResponse Produce(byte[] batch, string topic = Topic, short acks = -1) =>
+        CallLeader<ProduceResponse>(
+            new ProduceRequest
+            {
+                Acks = acks, TimeoutMs = 60_000, TopicData = [new() { Name = topic, PartitionData = [new() { Records = batch }] }],
+            },
+            9, response => response.Responses[0].PartitionResponses[0].ErrorCode).Responses[0].PartitionResponses[0];
 
     /// <summary>Fetches partition 0 from an offset, or from its log start offset.</summary>
     public FetchResponse.PartitionData Fetch(long? offset, bool isReadCommitted = false, string topic = Topic)

@@ -1,0 +1,46 @@
+using Barnabas.Broker.Handlers.Partitions;
+using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Mirroring.Fetching;
+
+/// <summary>
+/// Requests the latest offsets from the source's leaders. The high watermark of a new leader can be below records that its predecessor has
+/// acknowledged. A fetch response does not show that, but ListOffsets fails until the leader has caught up. Stateless.
+/// </summary>
+internal static class SourceEndCheck
+{
+    private const int ConsumerReplicaId = -1;
+
+    /// <summary>Checks the partitions whose leader has not passed yet. Call on the source's loop.</summary>
+    public static void Send(SourceCluster source, IEnumerable<MirroredPartition> partitions)
+    {
+        foreach (var led in partitions.Where(each => each.UncheckedLeader is not null).GroupBy(each => each.UncheckedLeader!))
+        {
+            var sent = led.ToLookup(each => (each.Topic, each.Key.Partition), each => (Partition: each, each.Position.LeaderEpoch));
+            source.Send<ListOffsetsResponse>(led.Key, CreateRequest(led), source.Pool.Loop, (response, _) =>
+            {
+                foreach (var (topic, result) in (response?.Topics ?? []).SelectMany(t => t.Partitions, (t, result) => (t.Name, result)))
+                {
+                    foreach (var (partition, leaderEpoch) in sent[(topic, result.PartitionIndex)])
+                    {
+                        partition.OnEndListed(leaderEpoch, result.ErrorCode, result.Offset);
+                    }
+                }
+            });
+        }
+    }
+
+    private static ListOffsetsRequest CreateRequest(IEnumerable<MirroredPartition> partitions) => new()
+    {
+        ReplicaId = ConsumerReplicaId,
+        Topics = [.. partitions.GroupBy(each => each.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+        {
+            Name = topic.Key,
+            Partitions = [.. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
+            {
+                PartitionIndex = each.Key.Partition, CurrentLeaderEpoch = each.Position.LeaderEpoch, Timestamp = SpecialOffsets.Latest,
+            })],
+        })],
+    };
+}
