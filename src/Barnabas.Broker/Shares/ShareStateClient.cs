@@ -128,7 +128,17 @@ internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, Brok
             }
         }
 
-        public override void Fire() => client.Route(this);
+        public override void Fire()
+        {
+            if (request.IsAbandoned?.Invoke() == true)
+            {
+                done(Unavailable);
+            }
+            else
+            {
+                client.Route(this);
+            }
+        }
 
         private void BackOff(ShareStateResult result)
         {

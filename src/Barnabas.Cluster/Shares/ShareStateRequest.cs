@@ -29,6 +29,12 @@ public sealed record ShareStateRequest(ApiKey Api, SharePartitionKey Key)
     /// <summary>The ranges whose state has changed.</summary>
     public IReadOnlyList<StoredRange> Ranges { get; init; } = [];
 
+    /// <summary>
+    /// Returns true, on any thread, once the sender no longer waits for the result. The request is then not retried, because it could
+    /// replace or delete state that is in use again. Null if retries are always safe.
+    /// </summary>
+    public Func<bool>? IsAbandoned { get; init; }
+
     /// <summary>Creates or replaces the state. With a start offset of -1, the leader applies <c>share.auto.offset.reset</c>.</summary>
     public static ShareStateRequest Initialize(SharePartitionKey key, int stateEpoch, long startOffset) =>
         new(ApiKey.InitializeShareGroupState, key) { StateEpoch = stateEpoch, StartOffset = startOffset };

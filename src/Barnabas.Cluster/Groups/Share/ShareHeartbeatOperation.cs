@@ -107,6 +107,13 @@ public sealed class ShareHeartbeatOperation(
             return CreateRejection(error);
         }
 
+        // A partition stays assignable while its offset is being set, and a retry of that request would erase this member's progress.
+        if (group.IsEmpty && turn.Coordinator.ShareState.IsBusy(group.Id)
+            && group.Partitions.Initializing.Intersect(group.Partitions.Initialized).Any())
+        {
+            return CreateRejection(new GroupError(ErrorCode.CoordinatorLoadInProgress, "A change to the group's offsets is in progress."));
+        }
+
         var before = found.Member ?? new ShareMember(request.MemberId);
         var member = before with
         {

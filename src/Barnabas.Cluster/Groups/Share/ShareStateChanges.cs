@@ -53,7 +53,7 @@ internal sealed class ShareStateChange(
     private readonly Dictionary<SharePartitionKey, ShareStateResult> _results = [];
     private Action<ShareStateOutcome>? _done;
     private LoopTimer? _timeout;
-    private bool _isEnded;
+    private volatile bool _isEnded;
 
     /// <summary>
     /// Whether the successful partitions of a topic count as initialized if others of that topic fail. Otherwise all are retried, so that
@@ -75,7 +75,9 @@ internal sealed class ShareStateChange(
         _timeout.Set(coordinator.Config.Share.InitializeRetryIntervalMs);
         foreach (var request in requests)
         {
-            send(request, result => coordinator.Loop.Post(new ActionTask(() => OnResult(request.Key, result))));
+            send(
+                request with { IsAbandoned = () => _isEnded },
+                result => coordinator.Loop.Post(new ActionTask(() => OnResult(request.Key, result))));
         }
     }
 

@@ -145,6 +145,17 @@ public sealed class ShareGroupTests
     }
 
     [Fact]
+    public void Member_cannot_join_while_a_retry_could_replace_the_state_of_its_partitions()
+    {
+        JoinAndAssign();
+        Heartbeat("a", -1);
+        _fixture.AlterShareOffsets("t", 7, 8);
+        Assert.Equal("CoordinatorLoadInProgress", Heartbeat("b", 0, "t"));
+        _fixture.CompleteShareState();
+        Assert.Equal("5 [0 1]", Heartbeat("b", 0, "t"));
+    }
+
+    [Fact]
     public void Offsets_are_altered_in_an_empty_group_one_change_at_a_time()
     {
         var altered = _fixture.AlterShareOffsets("t", 7, 8, 9);
