@@ -68,7 +68,7 @@ public static class BrokerHeartbeats
     private static Decision<MetadataRecord> Fence(ControllerStateMachine stateMachine, List<int> brokers, Decision<MetadataRecord> decision)
     {
         var after = stateMachine.Image;
-        var isChanged = false;
+        var changed = new List<BrokerImage>();
         foreach (var id in brokers)
         {
             if (after.Brokers.Find(id) is { IsFenced: false } broker)
@@ -76,7 +76,7 @@ public static class BrokerHeartbeats
                 var fenced = broker with { IsFenced = true };
                 AddState(broker, fenced, decision);
                 after = after with { Brokers = after.Brokers.Set(id, fenced) };
-                isChanged = true;
+                changed.Add(broker);
             }
             else
             {
@@ -84,9 +84,10 @@ public static class BrokerHeartbeats
             }
         }
 
-        if (isChanged)
+        if (changed.Count > 0)
         {
             new LeaderElection(after, stateMachine.Settings).Run(decision);
+            changed.ForEach(broker => stateMachine.Sessions.SetFencingOffset(broker, decision.NextOffset + decision.Count - 1));
         }
 
         return decision;
@@ -97,7 +98,9 @@ public static class BrokerHeartbeats
     {
         if (broker.IsFenced)
         {
-            return broker with { IsFenced = request.WantFence || request.WantShutDown || !isCaughtUp };
+            // An unfenced broker trusts its coordinators, so it must first learn which of them it has lost.
+            var isCurrent = isCaughtUp && request.CurrentMetadataOffset >= stateMachine.Sessions.GetFencingOffset(broker);
+            return broker with { IsFenced = request.WantFence || request.WantShutDown || !isCurrent };
         }
 
         if (broker.IsInControlledShutdown)

@@ -1,3 +1,5 @@
+using Barnabas.Cluster.Metadata;
+
 namespace Barnabas.Cluster.Controller.Brokers;
 
 /// <summary>
@@ -8,6 +10,7 @@ public sealed class BrokerSessions
 {
     private readonly Dictionary<int, (long HeartbeatUs, long MetadataOffset)> _heartbeats = [];
     private readonly Dictionary<int, long> _shutdownOffsets = [];
+    private readonly Dictionary<int, (long Epoch, long Offset)> _fencings = [];
 
     /// <summary>The time of the oldest last heartbeat, or null if there are no sessions.</summary>
     public long? OldestHeartbeatUs => _heartbeats.Count == 0 ? null : _heartbeats.Values.Min(last => last.HeartbeatUs);
@@ -35,6 +38,13 @@ public sealed class BrokerSessions
     public long GetShutdownOffset(int brokerId, long fallback) =>
         _shutdownOffsets.TryAdd(brokerId, fallback) ? fallback : _shutdownOffsets[brokerId];
 
+    /// <summary>Records the metadata offset from which a broker that has stopped responding leads no partitions.</summary>
+    public void SetFencingOffset(BrokerImage broker, long offset) => _fencings[broker.Id] = (broker.Epoch, offset);
+
+    /// <summary>Returns that offset, which outlasts the session, or -1 if this controller has not fenced the registration.</summary>
+    public long GetFencingOffset(BrokerImage broker) =>
+        _fencings.TryGetValue(broker.Id, out var fencing) && fencing.Epoch == broker.Epoch ? fencing.Offset : -1;
+
     /// <summary>Ends the broker's session.</summary>
     public void End(int brokerId)
     {
@@ -47,5 +57,6 @@ public sealed class BrokerSessions
     {
         _heartbeats.Clear();
         _shutdownOffsets.Clear();
+        _fencings.Clear();
     }
 }

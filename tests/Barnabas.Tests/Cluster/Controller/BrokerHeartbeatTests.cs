@@ -1,6 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Membership;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Controller.Brokers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
@@ -33,6 +35,18 @@ public sealed class BrokerHeartbeatTests : IDisposable
         Assert.False(Broker.IsFenced);
         AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.WantFence = true), isCaughtUp: true, isFenced: true);
         Assert.True(Broker.IsFenced);
+    }
+
+    [Fact]
+    public void Broker_is_not_unfenced_until_it_has_replayed_the_loss_of_its_partitions()
+    {
+        var epoch = _fixture.Register();
+        _fixture.Create("t");
+        _fixture.Driver.Post(() => _fixture.Driver.Decide(new ControllerOperation<object>(
+            (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, QuorumFixture.NodeId, epoch, decision), (_, _) => { })));
+        _fixture.Host.Pump();
+        AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.CurrentMetadataOffset--), isCaughtUp: true, isFenced: true);
+        AssertResponse(_fixture.SendHeartbeat(epoch), isCaughtUp: true, isFenced: false);
     }
 
     [Fact]
