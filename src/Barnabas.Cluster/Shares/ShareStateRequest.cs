@@ -30,7 +30,7 @@ public sealed record ShareStateRequest(ApiKey Api, SharePartitionKey Key)
     public IReadOnlyList<StoredRange> Ranges { get; init; } = [];
 
     /// <summary>
-    /// Returns true, on any thread, once the sender no longer waits for the result. The request is then not retried, because it could
+    /// Returns true, on any thread, if the sender wants no further attempt. The request is then not retried, because it could
     /// replace or delete state that is in use again. Null if retries are always safe.
     /// </summary>
     public Func<bool>? IsAbandoned { get; init; }

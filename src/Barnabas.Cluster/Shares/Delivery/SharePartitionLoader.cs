@@ -108,7 +108,7 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             .Select(range => range with { LastOffset = Math.Min(range.LastOffset, endOffset - 1) })];
 
         // The read stores this leader's epoch, which the initialization has reset. Ranges must not be stored without it.
-        Send(ShareStateRequest.Initialize(partition.Key, state.StateEpoch, Math.Min(state.StartOffset, endOffset)), _ =>
+        Initialize(state.StateEpoch, Math.Min(state.StartOffset, endOffset), () =>
             Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), OnRead));
 
         // Until that read, a deposed leader may still have written.
@@ -136,6 +136,23 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             };
             Send(write, _ => SelectStart(kept));
         }
+    }
+
+    // An initialization has no leader epoch, so a blind retry by a deposed leader would erase the progress under its successor.
+    private void Initialize(int stateEpoch, long startOffset, Action next)
+    {
+        var request = ShareStateRequest.Initialize(partition.Key, stateEpoch, startOffset) with { IsAbandoned = static () => true };
+        Send(request, _ => next(), retry: () => Send(ShareStateRequest.ReadSummary(partition.Key), summary =>
+        {
+            if (summary.LeaderEpoch > partition.LeaderEpoch)
+            {
+                partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
+            }
+            else
+            {
+                Initialize(stateEpoch, startOffset, next);
+            }
+        }));
     }
 
     private void SelectStart(ShareStateResult state)
@@ -196,12 +213,12 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         Post(() => RetryLater(() => SelectStart(state)));
     }
 
-    private void Send(ShareStateRequest request, Action<ShareStateResult> next, Action? onFenced = null) =>
+    private void Send(ShareStateRequest request, Action<ShareStateResult> next, Action? onFenced = null, Action? retry = null) =>
         group.Shard.Dependencies.SendState(request, result => Post(() =>
         {
             if (result.IsUnavailable)
             {
-                RetryLater(() => Send(request, next, onFenced));
+                RetryLater(retry ?? (() => Send(request, next, onFenced)));
             }
             else if (result.Error == ErrorCode.FencedLeaderEpoch && onFenced is not null)
             {

@@ -156,6 +156,16 @@ public sealed class ShareGroupTests
     }
 
     [Fact]
+    public void Offset_change_is_abandoned_when_its_coordinator_resigns()
+    {
+        _fixture.AlterShareOffsets("t", 7);
+        var request = Assert.Single(_fixture.ShareStateRequests).Request;
+        Assert.False(request.IsAbandoned?.Invoke());
+        _fixture.Run(() => _fixture.Coordinator.ShareState.FailAll(ErrorCode.NotCoordinator));
+        Assert.True(request.IsAbandoned?.Invoke());
+    }
+
+    [Fact]
     public void Offsets_are_altered_in_an_empty_group_one_change_at_a_time()
     {
         var altered = _fixture.AlterShareOffsets("t", 7, 8, 9);

@@ -101,6 +101,34 @@ public sealed class ShareLoadingTests
     }
 
     [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Failed_initialization_is_repeated_unless_a_successor_has_loaded_the_state(bool hasSuccessor)
+    {
+        using var share = new ShareFixture();
+        Store(share, 10, new StoredRange(10, 10, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        var fetch = StartLoad(share, completedRequests: 2);
+        var initialization = share.Held.Peek().Request;
+        if (hasSuccessor)
+        {
+            var epoch = share.Topic.State.LeaderEpoch + 1;
+            share.Call(initialization);
+            share.Call(ShareStateRequest.Read(share.Key, epoch));
+            share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+            {
+                StateEpoch = 1, LeaderEpoch = epoch, StartOffset = 15,
+            });
+        }
+
+        share.HoldsRequests = false;
+        share.FailHeld();
+        share.Host.Advance(1_000);
+        Assert.Equal(hasSuccessor ? ("15: ", "NotLeaderOrFollower") : ("4: ", "4-19#1"), (share.Stored, fetch.Result));
+        Assert.True(initialization.IsAbandoned?.Invoke());
+    }
+
+    [Theory]
     [InlineData(1), InlineData(2)]
     public void Seek_during_a_load_is_not_mistaken_for_a_loss(int completedRequests)
     {
