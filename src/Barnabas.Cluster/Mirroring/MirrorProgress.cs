@@ -16,7 +16,7 @@ public sealed class MirrorProgress
     private volatile string? _error, _failure;
     private volatile bool _isFetching;
 
-    /// <summary>The source's high watermark in its last response.</summary>
+    /// <summary>The source's high watermark in its last response. Only a complete response lowers it.</summary>
     public long SourceEndOffset => Volatile.Read(ref _sourceEnd);
 
     /// <summary>The time of the last response.</summary>
@@ -44,8 +44,11 @@ public sealed class MirrorProgress
     public string? Failure { get => _failure; set => _failure = value; }
 
     /// <summary>Records a response that was applied to a log that now ends at <paramref name="logEnd"/>, and replaces the error.</summary>
-    public void OnResponse(long sourceEnd, long logEnd, long nowUs, string? error = null)
+    /// <remarks>A response is complete if its high watermark includes all that the source's earlier leaders committed.</remarks>
+    public void OnResponse(long sourceEnd, bool isComplete, long logEnd, long nowUs, string? error = null)
     {
+        // A forced promotion reports the lag as its loss, so a stale high watermark must not hide records that the source had before.
+        sourceEnd = isComplete ? sourceEnd : Math.Max(sourceEnd, _sourceEnd);
         if (sourceEnd != _sourceEnd)
         {
             Volatile.Write(ref _changedUs, nowUs);
@@ -53,12 +56,10 @@ public sealed class MirrorProgress
         }
 
         Volatile.Write(ref _responseUs, nowUs);
-        Volatile.Write(ref _caughtUpUs, logEnd >= sourceEnd ? nowUs : _caughtUpUs);
+        Volatile.Write(ref _caughtUpUs, isComplete && logEnd >= sourceEnd ? nowUs : _caughtUpUs);
+        Volatile.Write(ref _completeUs, isComplete ? nowUs : _completeUs);
         _error = error;
     }
-
-    /// <summary>Records that the high watermark of the last response includes all that the source's earlier leaders committed.</summary>
-    public void OnEndConfirmed() => Volatile.Write(ref _completeUs, _responseUs);
 
     /// <summary>Records that another broker of the source has confirmed the leader, in response to a request at that time.</summary>
     public void OnLeaderConfirmed(long timeUs) => Volatile.Write(ref _confirmedUs, Math.Max(_confirmedUs, timeUs));

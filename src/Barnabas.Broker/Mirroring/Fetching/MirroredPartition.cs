@@ -202,12 +202,9 @@ internal sealed class MirroredPartition
     {
         if (_sourceEnd >= 0)
         {
-            Progress.OnResponse(_sourceEnd, _end, _owner.Loop.NowUs, CorruptBatchError ?? UnavailableEndError);
+            var isComplete = _sourceEnd >= _listedEnd;
+            Progress.OnResponse(_sourceEnd, isComplete, _end, _owner.Loop.NowUs, CorruptBatchError ?? UnavailableEndError);
             Progress.IsFetching = _fetcher is not null;
-            if (_sourceEnd >= _listedEnd)
-            {
-                Progress.OnEndConfirmed();
-            }
         }
     }
 

@@ -163,8 +163,8 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         return topic.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking;
     }
 
-    // The texts contain no changing figure, so that a log shows each reason once.
-    private string? FindObstacle(MirrorStatus status, TimeSpan idleTime, long elapsedMs)
+    /// <summary>Returns why a planned promotion waits, or null. The texts have no changing figure, so a log shows each once.</summary>
+    internal string? FindObstacle(MirrorStatus status, TimeSpan idleTime, long elapsedMs)
     {
         var topics = Select(status).FindAll(IsWaiting);
         return topics.Count == 0 ? null
@@ -176,7 +176,7 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
 
             // Only a synchronization after the start has found all topics and partitions.
             : !status.IsSynchronizedWithin(elapsedMs)
-                || topics.Exists(topic => topic.SourceAgeMs > Math.Min(elapsedMs - TransitMs, MaxSourceAgeMs))
+                || topics.Exists(topic => (topic.SourceAgeMs ?? long.MaxValue) > Math.Min(elapsedMs - TransitMs, MaxSourceAgeMs))
                 ? "the source must confirm its state" : null;
     }
 

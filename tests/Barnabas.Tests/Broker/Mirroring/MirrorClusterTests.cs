@@ -75,9 +75,20 @@ public sealed class MirrorClusterTests
         await east.KillAsync(follower);
         await OperatedCluster.UntilAsync(async () => (await east.Admin.Topics.DescribeAsync(Topic)).Partitions[0].Isr.Count == 2);
         Assert.Equal(ErrorCode.None, east.Produce(east.CreateBatch(new BatchOptions(), "b=1"), acks: 1).ErrorCode);
+        using (var successor = new WireClient(east.Nodes.GetPort((follower % 3) + 1)))
+        {
+            // With this replica ID, a follower reports its log end offset.
+            var request = new ListOffsetsRequest
+            {
+                ReplicaId = -2, Topics = [new() { Name = Topic, Partitions = [new() { Timestamp = -1 }] }],
+            };
+            Polling.Until(() => successor.Call<ListOffsetsResponse>(request, 7).Topics[0].Partitions[0].Offset == 2);
+        }
+
         await east.Nodes.StopAsync(leader);
         await east.RestartAsync(leader);
-        await west.AwaitTopicAsync(topic => topic.Problem?.Contains("above its high watermark", StringComparison.Ordinal) == true);
+        await west.AwaitTopicAsync(topic => topic.Problem?.Contains("above its high watermark", StringComparison.Ordinal) == true
+            && topic is { SourceAgeMs: > 3_000, BehindMs: > 3_000 });
 
         var promotion = InProcessCommands.RunAsync(
             ["mirror", "promote", MirrorSite.Mirror, "--idle-seconds", "0", "--execute", "--brokers", west.Nodes.BootstrapServers]);
