@@ -70,7 +70,10 @@ internal sealed class ShareWorkload
     /// <summary>Creates the group, unless a mirror has copied it, and starts its members.</summary>
     public void Start()
     {
-        if (_origin is null)
+        // A forced promotion can come before the first synchronization of the group, whose operator must then configure it.
+        var group = new ConfigResource(ConfigKind.Group, Group);
+        if (_origin is null || (_site.Plan.IsForced && Cluster.Hosts.All(
+            host => host.Node?.Image.Configs.GetValues(group).Find("share.isolation.level") is null)))
         {
             Configure(_site.Plan.ShareBug);
         }
