@@ -141,6 +141,12 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     // An initialization has no leader epoch, so a blind retry by a deposed leader would erase the progress under its successor.
     private void Initialize(int stateEpoch, long startOffset, Action next)
     {
+        if (!group.Shard.Dependencies.HasValidSession())
+        {
+            partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
+            return;
+        }
+
         var request = ShareStateRequest.Initialize(partition.Key, stateEpoch, startOffset) with { IsAbandoned = static () => true };
         Send(request, _ => next(), retry: () => Send(ShareStateRequest.ReadSummary(partition.Key), summary =>
         {

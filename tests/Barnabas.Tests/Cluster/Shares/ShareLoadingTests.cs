@@ -128,6 +128,20 @@ public sealed class ShareLoadingTests
         Assert.True(initialization.IsAbandoned?.Invoke());
     }
 
+    [Fact]
+    public void Leader_whose_session_may_have_expired_discards_no_state()
+    {
+        using var share = new ShareFixture();
+        Store(share, 10, new StoredRange(10, 10, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        var stored = share.Stored;
+        share.HasValidSession = false;
+        var fetch = share.Fetch("a");
+        Assert.Equal(stored, share.Stored);
+        Assert.Equal("NotLeaderOrFollower", fetch.Result);
+    }
+
     [Theory]
     [InlineData(1), InlineData(2)]
     public void Seek_during_a_load_is_not_mistaken_for_a_loss(int completedRequests)
