@@ -70,6 +70,7 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     {
         var entry = _entries[offset];
         entry.Holder = entry.Holder?.Member == member ? null : entry.Holder;
+        entry.GivenUpUs = world.Clock.MonotonicUs;
         entry.MayBeAccepted |= type is AcknowledgeType.Accept or AcknowledgeType.Gap;
         entry.MayBeRejected |= type is AcknowledgeType.Reject;
     }
@@ -111,14 +112,18 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     /// <summary>Verifies that a promoted group has repeated no record below the start offset that it had in the source.</summary>
     public void VerifyContinuedAt(long startOffset)
     {
-        // The source archives a record when its last lock expires, which can be after the promotion. An acknowledgement that got no
-        // response can take effect that late too.
         var repeated = _entries.Keys.Where(offset => offset < Math.Min(startOffset, log.MirroredEnd))
-            .TakeWhile(offset => origin!._entries.GetValueOrDefault(offset) is not ({ HighestCount: >= ShareWorkload.DeliveryLimit - 2 }
-                or { Confirmed: null, MayBeAccepted: true } or { Confirmed: null, MayBeRejected: true }));
+            .TakeWhile(offset => !origin!.MayFinishAfterPromotion(offset));
         Invariant.PromotionComplete.Require(
             !repeated.Any(), $"the share group was at {startOffset} in the source, but receives offset {repeated.First()} of {log}");
     }
+
+    // The source archives a record when its last lock expires. An acknowledgement without a response may still wait for the coordinator,
+    // unless a later one was confirmed.
+    private bool MayFinishAfterPromotion(long offset) => _entries.GetValueOrDefault(offset) is { } entry
+        && (entry.HighestCount >= ShareWorkload.DeliveryLimit - 2
+            || (entry.Confirmed is null && (entry.MayBeAccepted || entry.MayBeRejected)
+                && !_entries.Values.Any(other => other.Confirmed is not null && other.GivenUpUs > entry.GivenUpUs)));
 
     // The responses of the last deliveries before the limit may have been lost.
     private bool MayBeFinished(long offset) => log.MayBeGone(offset) || _entries.GetValueOrDefault(offset)
@@ -136,6 +141,8 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
 
         /// <summary>Whether a response had the record. An acquired range can include offsets that compaction has emptied.</summary>
         public bool WasShown { get; set; }
+
+        public long GivenUpUs { get; set; }
 
         public bool MayBeAccepted { get; set; }
 
