@@ -70,7 +70,6 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     {
         var entry = _entries[offset];
         entry.Holder = entry.Holder?.Member == member ? null : entry.Holder;
-        entry.GivenUpUs = world.Clock.MonotonicUs;
         entry.MayBeAccepted |= type is AcknowledgeType.Accept or AcknowledgeType.Gap;
         entry.MayBeRejected |= type is AcknowledgeType.Reject;
     }
@@ -112,18 +111,12 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     /// <summary>Verifies that a promoted group has repeated no record below the start offset that it had in the source.</summary>
     public void VerifyContinuedAt(long startOffset)
     {
+        // The source archives a record when its last lock expires, which can be after the promotion.
         var repeated = _entries.Keys.Where(offset => offset < Math.Min(startOffset, log.MirroredEnd))
-            .TakeWhile(offset => !origin!.MayFinishAfterPromotion(offset));
+            .TakeWhile(offset => origin!._entries.GetValueOrDefault(offset) is not { HighestCount: >= ShareWorkload.DeliveryLimit - 2 });
         Invariant.PromotionComplete.Require(
             !repeated.Any(), $"the share group was at {startOffset} in the source, but receives offset {repeated.First()} of {log}");
     }
-
-    // The source archives a record when its last lock expires. An acknowledgement without a response may still wait for the coordinator,
-    // unless a later one was confirmed.
-    private bool MayFinishAfterPromotion(long offset) => _entries.GetValueOrDefault(offset) is { } entry
-        && (entry.HighestCount >= ShareWorkload.DeliveryLimit - 2
-            || (entry.Confirmed is null && (entry.MayBeAccepted || entry.MayBeRejected)
-                && !_entries.Values.Any(other => other.Confirmed is not null && other.GivenUpUs > entry.GivenUpUs)));
 
     // The responses of the last deliveries before the limit may have been lost.
     private bool MayBeFinished(long offset) => log.MayBeGone(offset) || _entries.GetValueOrDefault(offset)
@@ -141,8 +134,6 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
 
         /// <summary>Whether a response had the record. An acquired range can include offsets that compaction has emptied.</summary>
         public bool WasShown { get; set; }
-
-        public long GivenUpUs { get; set; }
 
         public bool MayBeAccepted { get; set; }
 

@@ -70,11 +70,7 @@ internal sealed class ShareWorkload
     /// <summary>Creates the group, unless a mirror has copied it, and starts its members.</summary>
     public void Start()
     {
-        // A forced promotion can come before the first copy of the group's configuration, which the operator must then set.
-        var group = new ConfigResource(ConfigKind.Group, Group);
-        if (_origin is null
-            || (Cluster.Hosts.Any(host => host.Node?.Image.Configs.FindMirrorTopic(WholeClusterWorld.Topic)?.IsForced == true)
-                && Cluster.Hosts.All(host => host.Node?.Image.Configs.GetValues(group).Find("share.isolation.level") is null)))
+        if (_origin is null)
         {
             Configure(_site.Plan.ShareBug);
         }
