@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Membership;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Controller.Brokers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
@@ -42,9 +41,7 @@ public sealed class BrokerHeartbeatTests : IDisposable
     {
         var epoch = _fixture.Register();
         _fixture.Create("t");
-        _fixture.Driver.Post(() => _fixture.Driver.Decide(new ControllerOperation<object>(
-            (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, QuorumFixture.NodeId, epoch, decision), (_, _) => { })));
-        _fixture.Host.Pump();
+        _fixture.Change((stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, QuorumFixture.NodeId, epoch, decision));
         AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.CurrentMetadataOffset--), isCaughtUp: true, isFenced: true);
         AssertResponse(_fixture.SendHeartbeat(epoch), isCaughtUp: true, isFenced: false);
     }
