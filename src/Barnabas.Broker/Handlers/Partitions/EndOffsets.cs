@@ -54,22 +54,6 @@ internal sealed class EndOffsets(PartitionFinder local, BrokerConnections? broke
         }
     }
 
-    private static ListOffsetsRequest CreateRequest(IEnumerable<TopicPartition> partitions) => new()
-    {
-        ReplicaId = -1,
-        Topics =
-        [
-            .. partitions.Distinct().GroupBy(each => each.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-            {
-                Name = topic.Key,
-                Partitions =
-                [
-                    .. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
-                    {
-                        PartitionIndex = each.Partition, Timestamp = SpecialOffsets.Latest,
-                    }),
-                ],
-            }),
-        ],
-    };
+    private static ListOffsetsRequest CreateRequest(IEnumerable<TopicPartition> partitions) => OffsetQueries.Create(
+        partitions.Distinct().Select(each => (each.Topic, each.Partition, OffsetQueries.AnyLeaderEpoch)), SpecialOffsets.Latest);
 }

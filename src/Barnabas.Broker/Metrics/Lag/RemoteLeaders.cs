@@ -16,7 +16,7 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     /// <summary>The most positions in one request for unread records.</summary>
     public const int MaxPositions = 50_000;
 
-    private const int TimeoutMs = 1000, ConsumerReplicaId = -1, MaxFetchesPerPosition = 16;
+    private const int TimeoutMs = 1000, MaxFetchesPerPosition = 16;
     private const sbyte ReadUncommitted = 0, ReadCommitted = 1;
 
     /// <summary>Returns the offsets of partitions. The requests to different leaders are concurrent.</summary>
@@ -73,16 +73,9 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     private async Task<Dictionary<(string Topic, int Index), long>> ListOffsetsAsync(
         IGrouping<int, ConsumedPartition> led, long timestamp, sbyte isolationLevel)
     {
-        var response = await SendAsync<ListOffsetsResponse>(led.Key, new ListOffsetsRequest
-        {
-            ReplicaId = ConsumerReplicaId, IsolationLevel = isolationLevel,
-            Topics = [.. led.GroupBy(partition => partition.Topic.Name).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-            {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(partition =>
-                    new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition.Index, Timestamp = timestamp })],
-            })],
-        }).ConfigureAwait(false);
+        var request = OffsetQueries.Create(
+            led.Select(partition => (partition.Topic.Name, partition.Index, OffsetQueries.AnyLeaderEpoch)), timestamp, isolationLevel);
+        var response = await SendAsync<ListOffsetsResponse>(led.Key, request).ConfigureAwait(false);
         var offsets = new Dictionary<(string Topic, int Index), long>();
         foreach (var topic in response?.Topics ?? [])
         {

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
@@ -393,11 +394,7 @@ internal sealed class MirroredPartition
     private void RequestLogStart()
     {
         var fetcher = _fetcher!;
-        var partition = new ListOffsetsRequest.ListOffsetsPartition
-        {
-            PartitionIndex = Key.Partition, CurrentLeaderEpoch = _leaderEpoch, Timestamp = Earliest,
-        };
-        var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Topic, Partitions = [partition] }] };
+        var request = OffsetQueries.Create([(Topic, Key.Partition, _leaderEpoch)], Earliest);
         Leave();
         _owner.Source.Send<ListOffsetsResponse>(fetcher.Address, request, _owner.Loop, (response, error) =>
         {

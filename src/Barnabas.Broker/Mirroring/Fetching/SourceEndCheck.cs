@@ -1,5 +1,6 @@
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Broker.Peers;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Mirroring.Fetching;
@@ -10,15 +11,15 @@ namespace Barnabas.Broker.Mirroring.Fetching;
 /// </summary>
 internal static class SourceEndCheck
 {
-    private const int ConsumerReplicaId = -1;
-
     /// <summary>Checks the partitions whose leader has not passed yet. Call on the source's loop.</summary>
     public static void Send(SourceCluster source, IEnumerable<MirroredPartition> partitions)
     {
         foreach (var led in partitions.Where(each => each.UncheckedLeader is not null).GroupBy(each => each.UncheckedLeader!))
         {
             var sent = led.ToLookup(each => (each.Topic, each.Key.Partition), each => (Partition: each, each.Position.LeaderEpoch));
-            source.Send<ListOffsetsResponse>(led.Key, CreateRequest(led), source.Pool.Loop, (response, _) =>
+            var request = OffsetQueries.Create(
+                led.Select(each => (each.Topic, each.Key.Partition, each.Position.LeaderEpoch)), SpecialOffsets.Latest);
+            source.Send<ListOffsetsResponse>(led.Key, request, source.Pool.Loop, (response, _) =>
             {
                 foreach (var (topic, result) in (response?.Topics ?? []).SelectMany(t => t.Partitions, (t, result) => (t.Name, result)))
                 {
@@ -30,17 +31,4 @@ internal static class SourceEndCheck
             });
         }
     }
-
-    private static ListOffsetsRequest CreateRequest(IEnumerable<MirroredPartition> partitions) => new()
-    {
-        ReplicaId = ConsumerReplicaId,
-        Topics = [.. partitions.GroupBy(each => each.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-        {
-            Name = topic.Key,
-            Partitions = [.. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
-            {
-                PartitionIndex = each.Key.Partition, CurrentLeaderEpoch = each.Position.LeaderEpoch, Timestamp = SpecialOffsets.Latest,
-            })],
-        })],
-    };
 }

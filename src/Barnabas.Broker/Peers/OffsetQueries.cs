@@ -1,0 +1,28 @@
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Peers;
+
+/// <summary>Creates the ListOffsets requests that a broker sends. Stateless.</summary>
+internal static class OffsetQueries
+{
+    /// <summary>The leader does not validate this epoch.</summary>
+    public const int AnyLeaderEpoch = -1;
+
+    private const int ConsumerReplicaId = -1;
+
+    /// <summary>Creates a request for the same timestamp in several partitions. By default, it is a consumer's request.</summary>
+    public static ListOffsetsRequest Create(
+        IEnumerable<(string Topic, int Partition, int LeaderEpoch)> partitions, long timestamp, sbyte isolationLevel = 0,
+        int replicaId = ConsumerReplicaId)
+    {
+        var topics = partitions.GroupBy(each => each.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+        {
+            Name = topic.Key,
+            Partitions = [.. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
+            {
+                PartitionIndex = each.Partition, CurrentLeaderEpoch = each.LeaderEpoch, Timestamp = timestamp,
+            })],
+        });
+        return new ListOffsetsRequest { ReplicaId = replicaId, IsolationLevel = isolationLevel, Topics = [.. topics] };
+    }
+}
