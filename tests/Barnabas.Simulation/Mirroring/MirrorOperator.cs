@@ -15,8 +15,8 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
 {
     public const string Mirror = "dr";
 
-    /// <summary>The limits of <c>barnabas mirror promote</c>, with a shorter idle time.</summary>
-    private const int IdleMs = 500, TransitMs = 500, MaxSourceAgeMs = 3_000;
+    /// <summary>Shorter than the default of <c>barnabas mirror promote</c>.</summary>
+    private const int IdleMs = 500;
 
     private readonly Queue<Action> _steps = [];
 
@@ -72,8 +72,8 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
         var startUs = 0L;
         Await(() => (startUs = World.Clock.MonotonicUs) > 0);
         AwaitLeaders(report => report.State == (sbyte)MirrorState.Failed
-            || (report is { Lag: 0, Error: "", OpenTransactions: [], SourceUnchangedMs: >= IdleMs, SourceAgeMs: >= 0 }
-                && report.SourceAgeMs <= Math.Min(((World.Clock.MonotonicUs - startUs) / 1000) - TransitMs, MaxSourceAgeMs)));
+            || (report is { Lag: 0, Error: "", OpenTransactions: [], SourceUnchangedMs: >= IdleMs }
+                && SourceConfirmation.IsCurrent(report.SourceAgeMs, (World.Clock.MonotonicUs - startUs) / 1000)));
     }
 
     /// <inheritdoc/>

@@ -14,12 +14,6 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <param name="selects">Returns whether a topic is to be promoted.</param>
 internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicate<string> selects)
 {
-    /// <summary>A response that arrives earlier than this after the start may have left the source before the start.</summary>
-    private const int TransitMs = 500;
-
-    /// <summary>An older response does not prove that the source is still idle. A healthy source responds much sooner.</summary>
-    private const int MaxSourceAgeMs = 3_000;
-
     /// <summary>Whether the promotion proceeds without the source, at the price of the records that are not mirrored.</summary>
     public bool IsForced { get; init; }
 
@@ -38,7 +32,7 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
 
     /// <summary>Returns whether the source has just responded for a selected topic.</summary>
     public bool IsSourceAlive(MirrorStatus status) =>
-        Select(status).Exists(topic => topic is { Problem: null, SourceAgeMs: < MaxSourceAgeMs });
+        Select(status).Exists(topic => topic is { Problem: null, SourceAgeMs: < SourceConfirmation.MaxAgeMs });
 
     /// <summary>Returns what prevents the promotion and does not end by waiting.</summary>
     public IEnumerable<string> FindProblems(MirrorStatus status)
@@ -176,7 +170,7 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
 
             // Only a synchronization after the start has found all topics and partitions.
             : !status.IsSynchronizedWithin(elapsedMs)
-                || topics.Exists(topic => (topic.SourceAgeMs ?? long.MaxValue) > Math.Min(elapsedMs - TransitMs, MaxSourceAgeMs))
+                || topics.Exists(topic => !SourceConfirmation.IsCurrent(topic.SourceAgeMs, elapsedMs))
                 ? "the source must confirm its state" : null;
     }
 
