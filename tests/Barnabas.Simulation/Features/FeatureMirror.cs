@@ -115,6 +115,11 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
             return;
         }
 
+        if (east.Shares is not null && Plan.MirrorBug != MirrorBug.OffsetsNotCopied)
+        {
+            MirrorChecker.VerifyGroupConfigured(host);
+        }
+
         if (replica.State.Config.Mirror is not { State: MirrorState.Failed, Reason: var reason })
         {
             MirrorChecker.VerifyReplica(host, replica);
@@ -144,6 +149,11 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
             each.Then(() =>
             {
                 _isForced |= _failedTopics.Count > 0;
+                if (topic == WholeClusterWorld.Topic)
+                {
+                    east.Shares?.OnPromoting();
+                }
+
                 each.SetState(MirrorState.Promoting, (MirrorTopicSettings.ForcedKey, _isForced ? "true" : null));
             });
         }

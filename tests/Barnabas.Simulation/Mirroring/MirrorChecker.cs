@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
@@ -6,6 +7,7 @@ using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Features;
 using Barnabas.Simulation.Features.Logs;
+using Barnabas.Simulation.Shares;
 
 namespace Barnabas.Simulation.Mirroring;
 
@@ -28,6 +30,12 @@ internal static class MirrorChecker
             replica.Log.LogEndOffset != settings.GetPromotedEnd(replica.Partition.Partition) || replica.Log.Producers.Count == 0,
             $"node {host.Id} remembers producers at the promoted end of {replica.Partition}");
     }
+
+    /// <summary>Checks that a node never has the mirror topic without the configuration of its share group.</summary>
+    public static void VerifyGroupConfigured(ClusterHost host) => Invariant.PromotionComplete.Require(
+        host.Node?.Image is not { } image || image.Topics.Find(WholeClusterWorld.Topic) is null
+            || image.Configs.GetValues(new ConfigResource(ConfigKind.Group, ShareWorkload.Group)).Find("share.isolation.level") is not null,
+        $"node {host.Id} has the mirror topic before the configuration of its share group");
 
     /// <summary>Checks the logs of a promoted topic and of its source, whose replicas have all records.</summary>
     public static void VerifyPromotion(FeatureSite target, string topic, MirrorTopicSettings settings)

@@ -111,9 +111,7 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     /// <summary>Verifies that a promoted group has repeated no record below the start offset that it had in the source.</summary>
     public void VerifyContinuedAt(long startOffset)
     {
-        // The source archives a record when its last lock expires, which can be after the promotion.
-        var repeated = _entries.Keys.Where(offset => offset < Math.Min(startOffset, log.MirroredEnd))
-            .TakeWhile(offset => origin!._entries.GetValueOrDefault(offset) is not { HighestCount: >= ShareWorkload.DeliveryLimit - 2 });
+        var repeated = _entries.Keys.Where(offset => offset < Math.Min(startOffset, log.MirroredEnd));
         Invariant.PromotionComplete.Require(
             !repeated.Any(), $"the share group was at {startOffset} in the source, but receives offset {repeated.First()} of {log}");
     }

@@ -40,6 +40,7 @@ internal sealed class ShareWorkload
     private readonly ShareWorkload? _origin;
     private readonly bool _isReadCommitted, _hasDeadLetters;
     private readonly ShareMember[] _members;
+    private readonly Dictionary<int, long> _promotedStarts = [];
 
     /// <param name="site">The cluster.</param>
     /// <param name="origin">The group in the cluster that this one mirrors, which also has the group's configuration, or null.</param>
@@ -83,6 +84,26 @@ internal sealed class ShareWorkload
     /// <summary>Lets the members end their sessions. <see cref="Drain"/> resumes them.</summary>
     public void Pause() => IsConsuming = false;
 
+    /// <summary>
+    /// Records the start offsets at which a promotion must continue the group, as soon as their coordinators are ready. An expired lock or
+    /// a delayed acknowledgement can advance them in the source afterwards.
+    /// </summary>
+    public void OnPromoting()
+    {
+        for (var partition = 0; partition < Ledgers.Length; partition++)
+        {
+            if (FindState(partition) is { } state)
+            {
+                _promotedStarts.TryAdd(partition, state.StartOffset);
+            }
+        }
+
+        if (_promotedStarts.Count < Ledgers.Length)
+        {
+            Cluster.Events.After(1_000, OnPromoting);
+        }
+    }
+
     /// <summary>Waits until an acknowledgement is confirmed in each partition, unless the clients are stopping.</summary>
     public void AwaitProgress()
     {
@@ -113,7 +134,9 @@ internal sealed class ShareWorkload
             {
                 ShareState? state = null;
                 Cluster.RunUntil(() => (state = _origin.FindState(partition)) is not null, "the source's share coordinator is ready");
-                Ledgers[partition].VerifyContinuedAt(state!.StartOffset);
+
+                // The state at the promotion can include a write that was never committed.
+                Ledgers[partition].VerifyContinuedAt(Math.Min(state!.StartOffset, _origin._promotedStarts[partition]));
             }
         }
 

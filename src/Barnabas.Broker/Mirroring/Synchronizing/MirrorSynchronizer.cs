@@ -99,7 +99,7 @@ internal sealed class MirrorSynchronizer
         var context = new SyncContext(
             _local, source, _config, () => !_isStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls);
         (_isSyncing, _isSyncDue) = (true, false);
-        _topics.Run(context, (address, confirmed) => _groups.Run(context, confirmed, () =>
+        _topics.Run(context, _groups, (address, confirmed) => _groups.Run(context, confirmed, () =>
             AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))));
     }
 

@@ -14,6 +14,9 @@ internal sealed class SyncResult
     /// <summary>The first error, or null. The next synchronization retries.</summary>
     public string? Error { get; private set; }
 
+    /// <summary>The number of errors so far.</summary>
+    public int ErrorCount { get; private set; }
+
     /// <summary>What was left out deliberately, or needs a decision of the operator.</summary>
     public List<DescribeStatisticsResponse.Note> Notes { get; } = [];
 
@@ -30,7 +33,11 @@ internal sealed class SyncResult
     public static ErrorCode FindError(IEnumerable<ErrorCode> codes) => codes.FirstOrDefault(code => code != ErrorCode.None);
 
     /// <summary>Records an error, unless it is null.</summary>
-    public void AddError(string? error) => Error ??= error;
+    public void AddError(string? error)
+    {
+        Error ??= error;
+        ErrorCount += error is null ? 0 : 1;
+    }
 
     /// <summary>Records the response to a request, unless it is a success.</summary>
     public void AddError(string failure, ApiError error) =>

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
+using Barnabas.Broker.Mirroring.Synchronizing.Groups;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
@@ -31,7 +32,7 @@ internal sealed class TopicSynchronizer
     /// Runs one round. <paramref name="done"/> receives the source broker that responded, or null, and the mirroring topics that the source
     /// still has.
     /// </summary>
-    public void Run(SyncContext context, Action<HostAndPort?, List<MirrorTopic>> done) =>
+    public void Run(SyncContext context, GroupSynchronizer groups, Action<HostAndPort?, List<MirrorTopic>> done) =>
         context.Source.GetMetadata(null, _rotation, context.Local.Loop, (metadata, address, error) =>
         {
             context.Result.AddError(error);
@@ -46,7 +47,7 @@ internal sealed class TopicSynchronizer
             }
             else
             {
-                Compare(context, metadata, address!, done);
+                Compare(context, groups, metadata, address!, done);
             }
         });
 
@@ -63,7 +64,9 @@ internal sealed class TopicSynchronizer
             });
     }
 
-    private void Compare(SyncContext context, MetadataResponse metadata, HostAndPort address, Action<HostAndPort?, List<MirrorTopic>> done)
+    private void Compare(
+        SyncContext context, GroupSynchronizer groups, MetadataResponse metadata, HostAndPort address,
+        Action<HostAndPort?, List<MirrorTopic>> done)
     {
         var isExpectedCluster = metadata.ClusterId == context.Config.ClusterId;
         if (!isExpectedCluster)
@@ -84,28 +87,27 @@ internal sealed class TopicSynchronizer
         (context.Result.SourceClusterId, context.Result.SourceTopics) = (metadata.ClusterId!, matching.ConvertAll(topic => topic.Name!));
         var promoted = matching.Where(source => context.Local.Image.Configs.FindMirrorTopic(source.Name!) is { IsReadOnly: false } found
             && found.Mirror == context.Config.Name).ToHashSet();
-        var wanted = isExpectedCluster
-            ? FindNew(context, matching).Concat(confirmed.Select(topic => sources[topic.Name])).Concat(promoted)
-            : [];
-        CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () => SyncContext.ForEach(
-            wanted.Chunk(TopicsPerRequest),
-            (chunk, next) => ReadSettings(context, address, chunk, (source, settings, applied) =>
+        var existing = isExpectedCluster ? confirmed.Select(topic => sources[topic.Name]).Concat(promoted) : [];
+        var added = isExpectedCluster ? FindNew(context, matching) : [];
+        CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () =>
+            ReadSettings(context, address, existing, Update, () =>
+                groups.Prepare(context, metadata, address, [.. added.Select(source => source.Name!)], isPrepared =>
+                    ReadSettings(context, address, isPrepared ? added : [], Create, () =>
+                        done(isExpectedCluster ? address : null, confirmed)))));
+
+        void Create(SourceTopic source, Settings settings, Action applied) => TopicUpdates.Create(context, source, settings, applied);
+
+        void Update(SourceTopic source, Settings settings, Action applied)
+        {
+            if (byName.TryGetValue(source.Name!, out var topic))
             {
-                if (byName.TryGetValue(source.Name!, out var topic))
-                {
-                    TopicUpdates.Update(context, topic, source, settings, applied);
-                }
-                else if (promoted.Contains(source))
-                {
-                    NoteIfWritable(context, source, settings);
-                    applied();
-                }
-                else
-                {
-                    TopicUpdates.Create(context, source, settings, applied);
-                }
-            }, next),
-            () => done(isExpectedCluster ? address : null, confirmed)));
+                TopicUpdates.Update(context, topic, source, settings, applied);
+                return;
+            }
+
+            NoteIfWritable(context, source, settings);
+            applied();
+        }
     }
 
     private static void NoteIfWritable(SyncContext context, SourceTopic source, Settings settings)
@@ -210,6 +212,11 @@ internal sealed class TopicSynchronizer
             };
 
     private static void ReadSettings(
+        SyncContext context, HostAndPort address, IEnumerable<SourceTopic> sources, Action<SourceTopic, Settings, Action> apply,
+        Action done) =>
+        SyncContext.ForEach(sources.Chunk(TopicsPerRequest), (chunk, next) => RequestSettings(context, address, chunk, apply, next), done);
+
+    private static void RequestSettings(
         SyncContext context, HostAndPort address, SourceTopic[] sources, Action<SourceTopic, Settings, Action> apply, Action done)
     {
         var request = new DescribeConfigsRequest

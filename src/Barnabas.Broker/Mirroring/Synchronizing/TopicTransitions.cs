@@ -111,7 +111,7 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             timeout!.Cancel();
             var ready = _stopped.FindAll(stopped => error is null || stopped.Topic.Settings is { Reason: not null } or { IsForced: true });
             context.Result.AddError(ready.Count == _stopped.Count ? null : $"the promotion waits for the group offsets: {error}");
-            KeepNotes([.. ready.Select(stopped => stopped.Topic).Where(topic => topic.Settings.Reason is null)], sync.Result, error);
+            KeepNotes(ready.ConvertAll(stopped => stopped.Topic), sync.Result, error);
             SyncContext.ForEach(
                 ready, (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!, _ => next()), done);
         }
@@ -122,6 +122,15 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         if (topics.Count == 0)
         {
             return;
+        }
+
+        foreach (var topic in topics.Where(topic => error is not null || topic.Settings.Reason is not null))
+        {
+            foreach (var group in groups.FindUncopied(topic))
+            {
+                result.AddNote("", $"the group '{group}' may lack offsets of '{topic.Name}', and would then start at its reset position; "
+                    + "check it with 'barnabas group describe' before its consumers start");
+            }
         }
 
         var texts = result.Notes.Select(note => note.Text)

@@ -27,21 +27,23 @@ internal sealed class GroupConfigSynchronizer
     /// <param name="context">The synchronization.</param>
     /// <param name="address">A source broker that responds.</param>
     /// <param name="listed">The source's groups that match the mirror's patterns.</param>
-    /// <param name="readers">The groups that read mirror topics in the source.</param>
+    /// <param name="isReader">For each group whose offsets could be read, whether it reads a mirror topic in the source.</param>
     /// <param name="done">Runs at the end.</param>
     public void Run(
-        SyncContext context, HostAndPort address, List<ListGroupsResponse.ListedGroup> listed, IReadOnlySet<string> readers, Action done) =>
+        SyncContext context, HostAndPort address, List<ListGroupsResponse.ListedGroup> listed, Dictionary<string, bool> isReader,
+        Action done) =>
         ListConfigured(context, address, configured =>
         {
             // A classic group has no settings, and a group can have settings before its first member joins.
-            var names = listed.Where(group => group.GroupType is not ("" or "classic" or "Classic") && readers.Contains(group.GroupId))
-                .Select(group => group.GroupId)
+            // A group whose offsets are unavailable may read a mirror topic.
+            var names = listed.Where(group => group.GroupType is not ("" or "classic" or "Classic")).Select(group => group.GroupId)
+                .Where(group => isReader.GetValueOrDefault(group, true))
                 .Union(configured.Except(listed.Select(group => group.GroupId))
                     .Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
-            SyncContext.ForEach(names.Chunk(GroupsPerRequest), (chunk, next) => Read(context, address, chunk, readers, next), done);
+            SyncContext.ForEach(names.Chunk(GroupsPerRequest), (chunk, next) => Read(context, address, chunk, isReader, next), done);
         });
 
-    private static void Read(SyncContext context, HostAndPort address, string[] names, IReadOnlySet<string> readers, Action done)
+    private static void Read(SyncContext context, HostAndPort address, string[] names, Dictionary<string, bool> isReader, Action done)
     {
         var request = new DescribeConfigsRequest
         {
@@ -66,7 +68,7 @@ internal sealed class GroupConfigSynchronizer
 
             SyncContext.ForEach(
                 results.Where(result => result.ErrorCode == ErrorCode.None),
-                (result, next) => Copy(context, result, readers.Contains(result.ResourceName), next), done);
+                (result, next) => Copy(context, result, isReader.GetValueOrDefault(result.ResourceName), next), done);
         });
     }
 

@@ -18,6 +18,9 @@ internal sealed record GroupPositions(string Group, ErrorCode Error, IReadOnlyDi
         : this(group, error, new Dictionary<TopicPartition, GroupPosition>())
     {
     }
+
+    /// <summary>Returns whether the group has a position in one of some topics.</summary>
+    public bool Reads(ICollection<string> topics) => Positions.Keys.Any(partition => topics.Contains(partition.Topic));
 }
 
 /// <summary>The requests for the positions of one kind of groups. All callbacks run on the mirrors' loop.</summary>

@@ -33,13 +33,20 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         }
     }
 
-    /// <summary>Copies the positions in some topics. Errors are recorded in the context.</summary>
+    /// <summary>Returns the groups that were last seen with a position in a source topic, and are not known to have its copy.</summary>
+    public IEnumerable<string> FindUncopied(MirrorTopic topic) => _known
+        .Where(group => group.Value.SourcePartitions.Exists(partition =>
+            partition.Topic == topic.Name && !group.Value.Copied.ContainsKey(new(topic.Image.Id, partition.Partition))))
+        .Select(group => group.Key);
+
+    /// <summary>Reads the positions in the source. Errors are recorded in the context.</summary>
     /// <param name="context">The synchronization.</param>
     /// <param name="address">A source broker that responds.</param>
     /// <param name="listed">The source's groups of all kinds that match the mirror's patterns.</param>
-    /// <param name="topics">The topics, by name.</param>
-    /// <param name="done">Receives the groups that read these topics in the source.</param>
-    public void Run(SyncContext context, HostAndPort address, ListedGroups listed, Topics topics, Action<IEnumerable<string>> done)
+    /// <param name="topics">The topics whose groups are tracked from now on.</param>
+    /// <param name="done">Receives the groups that could be read.</param>
+    public void Read(
+        SyncContext context, HostAndPort address, ListedGroups listed, ICollection<string> topics, Action<List<GroupPositions>> done)
     {
         var names = listed.Where(store.Contains).Select(group => group.GroupId)
             .Union(_known.Keys.Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
@@ -57,18 +64,27 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
             }
 
             groups.RemoveAll(group => group.Error == ErrorCode.GroupAuthorizationFailed);
-            var readers = groups.Where(group => group.Positions.Keys.Any(partition => topics.ContainsKey(partition.Topic)))
-                .Select(group => group.Group).ToHashSet();
-            groups.RemoveAll(group => !readers.Contains(group.Group) && !_known.ContainsKey(group.Group));
-            if (groups.Count == 0)
+            foreach (var group in groups.Where(group => IsTracked(group, topics)))
             {
-                done(readers);
-                return;
+                Track(group.Group).SourcePartitions = [.. group.Positions.Where(each => each.Value.Offset >= 0).Select(each => each.Key)];
             }
 
-            context.Local.PrepareGroups(() => context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
-                SyncContext.ForEach(groups, (source, next) => Copy(context, topics, reports, source, next), () => done(readers))));
+            done(groups);
         });
+    }
+
+    /// <summary>Copies the positions in some topics that <see cref="Read"/> has found. Errors are recorded in the context.</summary>
+    public void Copy(SyncContext context, List<GroupPositions> groups, Topics topics, Action done)
+    {
+        var tracked = groups.FindAll(group => IsTracked(group, topics.Keys));
+        if (tracked.Count == 0)
+        {
+            done();
+            return;
+        }
+
+        context.Local.PrepareGroups(() => context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
+            SyncContext.ForEach(tracked, (source, next) => CopyGroup(context, topics, reports, source, next), done)));
     }
 
     // No later round repairs what the round of a promotion omits.
@@ -133,7 +149,15 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         _ => null,
     };
 
-    private void Copy(SyncContext context, Topics topics, Reports reports, GroupPositions source, Action done) =>
+    private bool IsTracked(GroupPositions group, ICollection<string> topics) => group.Reads(topics) || _known.ContainsKey(group.Group);
+
+    private KnownGroup Track(string group)
+    {
+        _known.TryAdd(group, new KnownGroup { MayHaveOtherCopies = !_hasAllLocalGroups });
+        return _known[group];
+    }
+
+    private void CopyGroup(SyncContext context, Topics topics, Reports reports, GroupPositions source, Action done) =>
         store.Read(source.Group, local =>
         {
             if (local.Error != ErrorCode.None || !context.IsActive())
@@ -143,8 +167,7 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
                 return;
             }
 
-            _known.TryAdd(source.Group, new KnownGroup { MayHaveOtherCopies = !_hasAllLocalGroups });
-            var group = _known[source.Group];
+            var group = Track(source.Group);
             var (changed, deleted) = (FindChanged(context, topics, reports, source, local), FindDeleted(context, topics, source, local));
             Write(context, source.Group, group, topics, changed, () =>
             {
@@ -264,6 +287,9 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
 
     private sealed class KnownGroup
     {
+        /// <summary>The partitions in which the source's group had a position when it was last read.</summary>
+        public List<TopicPartition> SourcePartitions { get; set; } = [];
+
         /// <summary>The local positions that came from the source.</summary>
         public Dictionary<TopicIdPartition, long> Copied { get; } = [];
 

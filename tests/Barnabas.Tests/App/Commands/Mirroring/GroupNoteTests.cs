@@ -23,6 +23,7 @@ public sealed class GroupNoteTests : MirroredClusters
         await strict.ExpectAsync("mirror promote dr", "group 'billing': OFFSET_METADATA_TOO_LARGE. Raise offset.metadata.max.bytes", 1);
         await strict.AssertAsync($"mirror promote dr --topics payments {Now}", "promoted 1 topic");
         await strict.AssertAsync("mirror promote dr --force --execute", "at the promotion, the group offsets were not all synchronized");
+        await strict.AssertAsync("mirror promote dr --force --execute", "the group 'billing' may lack offsets of 'orders'");
     }
 
     [Fact]
