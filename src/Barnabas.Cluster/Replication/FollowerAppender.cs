@@ -143,8 +143,10 @@ internal sealed class FollowerAppender(Replica replica)
         var mayBeCompacted = hasGap || view.FirstDirtyOffset > 0 || config.Cleanup.HasFlag(CleanupPolicy.Compact);
 
         // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
-        // A mirror topic has the gaps of its source before they are committed.
-        var lacksCommitted = response.FetchOffset < response.HighWatermark || (hasGap && config.Mirror is null);
+        // A mirror topic has the gaps of its source before they are committed, but only up to its promoted end.
+        var isMirrored = config.Mirror is { } mirror
+            && (mirror.IsReadOnly || response.FetchOffset < mirror.GetPromotedEnd(replica.Partition.Partition));
+        var lacksCommitted = response.FetchOffset < response.HighWatermark || (hasGap && !isMirrored);
         return mayBeCompacted && lacksCommitted ? committed : null;
     }
 

@@ -3,6 +3,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
+using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Log;
 
@@ -485,6 +486,50 @@ public sealed class ReplicaTests
         fixture.Replicate(epoch: 4, offset: 0);
         fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
         fixture.Replicate(epoch, offset: 3, fetchOffset: 2, highWatermark: leaderHighWatermark);
+        Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
+    }
+
+    // The follower restarts with the high watermark 0, but the records that its cleaner has processed were committed.
+    [Theory]
+    [InlineData(-1, 4), InlineData(0, 4), InlineData(1, 1), InlineData(2, 2), InlineData(3, 4)]
+    public void Lagging_follower_whose_log_was_once_compacted_discards_only_the_dirty_records(long firstDirty, long expectedEnd)
+    {
+        var log = new LogFixture();
+        for (var i = 0; i < 3; i++)
+        {
+            log.Append(epoch: 4);
+        }
+
+        log.Log.Close();
+        log.Open(clean: true, recoveryPoint: 3, firstDirty: firstDirty);
+        using var fixture = new ReplicaFixture(log, isLeader: false, isr: [2]);
+        Assert.Equal((0, firstDirty), (fixture.View.HighWatermark, fixture.View.FirstDirtyOffset));
+        fixture.Replicate(epoch: 5, offset: 3, highWatermark: 4);
+        Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
+    }
+
+    // The gap may be the source's. A follower that has reached the leader's high watermark can then be elected, and needs its records.
+    [Theory]
+    [InlineData(2, 4), InlineData(4, 1)]
+    public void Gap_in_a_mirror_topic_discards_records_only_on_a_lagging_follower(long leaderHighWatermark, long expectedEnd)
+    {
+        var config = LogConfig.Default with { Mirror = new MirrorTopicSettings("dr", "east", Uuid.Zero, MirrorState.Mirroring) };
+        using var fixture = new ReplicaFixture(config, isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 4, offset: 0);
+        fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
+        fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 2, highWatermark: leaderHighWatermark);
+        Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
+    }
+
+    [Theory]
+    [InlineData(2, 1), InlineData(4, 4)]
+    public void Gap_in_a_promoted_topic_discards_records_only_after_the_promoted_end(long promotedEnd, long expectedEnd)
+    {
+        var mirror = new MirrorTopicSettings("dr", "east", Uuid.Zero, MirrorState.Promoted) { PromotedEnds = [promotedEnd] };
+        using var fixture = new ReplicaFixture(LogConfig.Default with { Mirror = mirror }, isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 4, offset: 0);
+        fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
+        fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 2, highWatermark: 1);
         Assert.Equal(expectedEnd, fixture.View.LogEndOffset);
     }
 
