@@ -66,6 +66,12 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             _needsPlaceholder = !isFromLeader && partition.LeaderEpoch == 0 && state.StartOffset > 0;
             if (Exceeds(state, endOffset))
             {
+                // Clients repeat a failed load immediately, and each attempt would log the warning.
+                if (!VerifySession())
+                {
+                    return;
+                }
+
                 group.Shard.Dependencies.Report(
                     $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. "
                     + "The log has lost records, or the start offset was set too high. The group receives the records from that offset "
@@ -141,9 +147,8 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     // An initialization has no leader epoch, so a blind retry by a deposed leader would erase the progress under its successor.
     private void Initialize(int stateEpoch, long startOffset, Action next)
     {
-        if (!group.Shard.Dependencies.HasValidSession())
+        if (!VerifySession())
         {
-            partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
             return;
         }
 
@@ -159,6 +164,18 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                 Initialize(stateEpoch, startOffset, next);
             }
         }));
+    }
+
+    /// <summary>Closes the partition and returns false if the broker may have been fenced.</summary>
+    private bool VerifySession()
+    {
+        var isValid = group.Shard.Dependencies.HasValidSession();
+        if (!isValid)
+        {
+            partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
+        }
+
+        return isValid;
     }
 
     private void SelectStart(ShareStateResult state)

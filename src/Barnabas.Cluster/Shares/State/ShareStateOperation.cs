@@ -74,7 +74,9 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
                     new(request.Key, initial with { SnapshotEpoch = state?.SnapshotEpoch + 1 ?? 0, CreatedMs = nowMs, WrittenMs = nowMs }));
                 return ShareStateResult.Success;
             case ApiKey.WriteShareGroupState:
-                decision.Add(CreateRecord(coordinator, entry!, CreateUpdate(state!), nowMs));
+                // After an initialization, the epoch 0 would make a deposed leader's state look like an administrator's offset.
+                var update = CreateUpdate(state!) with { LeaderEpoch = entry!.HighestLeaderEpoch };
+                decision.Add(CreateRecord(coordinator, entry, update, nowMs));
                 return ShareStateResult.Success;
             case ApiKey.ReadShareGroupState when request.LeaderEpoch != state!.LeaderEpoch:
                 decision.Add(CreateRecord(coordinator, entry!, state with { LeaderEpoch = request.LeaderEpoch }, nowMs));

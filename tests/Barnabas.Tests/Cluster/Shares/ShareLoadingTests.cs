@@ -100,6 +100,29 @@ public sealed class ShareLoadingTests
         Assert.Equal("4-19#1", share.Fetch("a").Result);
     }
 
+    [Fact]
+    public void Late_write_after_the_initialization_of_an_interrupted_load_is_discarded()
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var write = new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+        {
+            StateEpoch = 1, LeaderEpoch = share.Topic.State.LeaderEpoch, StartOffset = 6,
+            Ranges = [new(6, 10, DeliveryState.Acknowledged, 1)],
+        };
+        share.Call(ShareStateRequest.Read(share.Key, write.LeaderEpoch));
+        share.Call(write);
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        StartLoad(share, completedRequests: 3);
+        Assert.Equal("4: ", share.Stored);
+        Assert.Equal(ErrorCode.None, share.Call(write).Error);
+        share.Disconnect("a");
+        share.FailHeld();
+        share.HoldsRequests = false;
+        Assert.Equal("4-19#1", share.Fetch("a").Result);
+    }
+
     [Theory]
     [InlineData(false), InlineData(true)]
     public void Failed_initialization_is_repeated_unless_a_successor_has_loaded_the_state(bool hasSuccessor)
@@ -140,6 +163,25 @@ public sealed class ShareLoadingTests
         var fetch = share.Fetch("a");
         Assert.Equal(stored, share.Stored);
         Assert.Equal("NotLeaderOrFollower", fetch.Result);
+        Assert.Empty(share.Reports);
+
+        share.HasValidSession = true;
+        Assert.Equal("4-19#1", share.Fetch("a").Result);
+        Assert.Single(share.Reports);
+    }
+
+    [Fact]
+    public void Failed_initialization_is_not_repeated_after_the_session_may_have_expired()
+    {
+        using var share = new ShareFixture();
+        Store(share, 10, new StoredRange(10, 10, DeliveryState.Acknowledged, 1));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var stored = share.Stored;
+        var fetch = StartLoad(share, completedRequests: 2);
+        (share.HasValidSession, share.HoldsRequests) = (false, false);
+        share.FailHeld();
+        share.Host.Advance(1_000);
+        Assert.Equal((stored, "NotLeaderOrFollower"), (share.Stored, fetch.Result));
     }
 
     [Theory]
@@ -208,7 +250,6 @@ public sealed class ShareLoadingTests
         Assert.Equal("7-7#1", share.Fetch("a").Result);
     }
 
-    // A write without a read leaves the same state as a Kafka coordinator, which does not store a leader's epoch a second time.
     [Theory]
     [InlineData(false), InlineData(true)]
     public void State_that_a_later_leader_stored_with_the_epoch_of_a_seek_is_kept(bool changesLeader)
@@ -228,7 +269,15 @@ public sealed class ShareLoadingTests
             share.ChangeLeader(share.Topic, isLeader: true);
         }
 
-        Assert.Equal("7-7#1", share.Fetch("a").Result);
+        // A Kafka coordinator does not store a leader's epoch a second time, so its summaries still have the epoch 0.
+        var fetch = StartLoad(share, completedRequests: 0);
+        while (share.Held.TryDequeue(out var held))
+        {
+            held.Done(share.Call(held.Request) with { LeaderEpoch = 0 });
+            share.Host.Pump();
+        }
+
+        Assert.Equal("7-7#1", fetch.Result);
         Assert.Empty(share.Reports);
     }
 
