@@ -389,15 +389,7 @@ public sealed class FailureTests
 
         public string Live => Path.Combine(_root, "live");
 
-        public void Save()
-        {
-            foreach (var file in Directory.GetFiles(Live, "*", SearchOption.AllDirectories))
-            {
-                var copy = Path.Combine(_root, "saved", Path.GetRelativePath(Live, file));
-                Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-                File.Copy(file, copy);
-            }
-        }
+        public void Save() => LiveFolder.Copy(Live, Path.Combine(_root, "saved"));
 
         public void Restore()
         {

@@ -71,7 +71,7 @@ public sealed class BrokerMutationTests
     {
         public static async Task<IntactDirectory> CreateAsync(CorpusEntry entry, string path)
         {
-            CorpusTests.CopyFolder(entry.DataDirectory, path);
+            LiveFolder.Copy(entry.DataDirectory, path);
             File.Delete(Path.Join(path, "log-start-offset-checkpoint"));
             await using var broker = await StartAsync(entry, path);
             return new IntactDirectory(entry, [.. BrokerDump.CaptureRecords(broker.Port).Where(IsRecord)]);

@@ -66,7 +66,7 @@ public sealed class CorpusTests
             nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
             // The files contain every byte that the process has written, as they would after SIGKILL.
-            CopyLiveFolder(options.DataDirectory, folder.At("killed"));
+            LiveFolder.Copy(options.DataDirectory, folder.At("killed"));
         }
 
         Assert.True(history.Counts.Count >= 6, string.Join(", ", history.Counts));
@@ -74,32 +74,6 @@ public sealed class CorpusTests
         {
             Corpus.Pack($"{name}-clean", options.DataDirectory, nowMs, picture);
             Corpus.Pack($"{name}-killed", folder.At("killed"), nowMs, picture);
-        }
-    }
-
-    // A running broker replaces its checkpoints and deletes files, so a listed file may be gone. The copy then starts again.
-    private static void CopyLiveFolder(string from, string to) => Polling.Until(() =>
-    {
-        try
-        {
-            CopyFolder(from, to);
-            return true;
-        }
-        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
-        {
-            Directory.Delete(to, recursive: true);
-            return false;
-        }
-    });
-
-    internal static void CopyFolder(string from, string to)
-    {
-        Directory.CreateDirectory(to);
-        foreach (var path in Directory.EnumerateFiles(from, "*", SearchOption.AllDirectories))
-        {
-            var target = Path.Join(to, Path.GetRelativePath(from, path));
-            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-            File.Copy(path, target);
         }
     }
 }

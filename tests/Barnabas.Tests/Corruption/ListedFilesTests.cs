@@ -1,3 +1,5 @@
+using Barnabas.Shared;
+
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>
@@ -38,7 +40,7 @@ public sealed class ListedFilesTests : IDisposable
     public async Task Partition_of_an_unknown_topic_is_renamed_as_stray()
     {
         var directory = Unpack(Clean);
-        CorpusTests.CopyFolder(directory.At(Rolling), directory.At("unknown-7"));
+        LiveFolder.Copy(directory.At(Rolling), directory.At("unknown-7"));
         Assert.Equal("", await directory.OpenAsync());
         var stray = Assert.Single(Directory.GetDirectories(directory.At(""), "unknown-7.*-stray"));
         Assert.NotEmpty(Directory.GetFiles(stray, "*.log"));
@@ -53,7 +55,7 @@ public sealed class ListedFilesTests : IDisposable
         var names = suffixes.ToDictionary(suffix => suffix, suffix => $"gone-0.0123456789abcdef0123456789abcdef-{suffix}");
         foreach (var name in names.Values)
         {
-            CorpusTests.CopyFolder(directory.At(Rolling), directory.At(name));
+            LiveFolder.Copy(directory.At(Rolling), directory.At(name));
         }
 
         Assert.Equal("", await directory.OpenAsync());

@@ -39,16 +39,9 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
     public static async Task<ConfiguredBroker> Start(string settings, ConfiguredBroker? copyOf = null)
     {
         var broker = new ConfiguredBroker(settings);
-        foreach (var file in copyOf is null ? [] : Directory.GetFiles(copyOf.Data, "*", SearchOption.AllDirectories))
+        if (copyOf is not null)
         {
-            if (Path.GetExtension(file) is ".lock" or ".tmp") // A temporary file may be renamed at any time.
-            {
-                continue;
-            }
-
-            var copy = Path.Join(broker.Data, Path.GetRelativePath(copyOf!.Data, file));
-            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-            File.Copy(file, copy);
+            LiveFolder.Copy(copyOf.Data, broker.Data, ".lock", ".tmp");
         }
 
         await broker.Start();
@@ -129,7 +122,7 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
         7).Topics[0].Partitions[0].Offset;
 
     /// <summary>Returns the matching files in a partition's directory, or in the data directory if the name is empty.</summary>
-    public FileInfo[] Files(string directory, string pattern) => new DirectoryInfo(Path.Join(Data, directory)).GetFiles(pattern);
+    public FileInfo[] Files(string directory, string pattern) => LiveFolder.GetFiles(Path.Join(Data, directory), pattern);
 
     /// <summary>Returns the matching partition directories.</summary>
     public DirectoryInfo[] Directories(string pattern) => new DirectoryInfo(Data).GetDirectories(pattern);

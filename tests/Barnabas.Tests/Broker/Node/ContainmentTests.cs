@@ -210,10 +210,12 @@ public sealed class ContainmentTests : IAsyncLifetime
     [PeerFact(Need.Unix)]
     public async Task Topic_does_not_adopt_the_directory_of_another_topic()
     {
-        // A flushed write ends the background work on the rolled segments, which would change the fingerprint.
+        // The flush of the rolled segments would change the fingerprint. It writes the producer snapshots and the leader epochs last.
         _node.Set(2, "t", "barnabas.flush.on.ack", "true");
         Assert.Equal(ErrorCode.None, Produce(0));
         Directory.CreateSymbolicLink(_node.At("data/T-0"), _node.At("data/t-0"));
+        var lastSnapshot = Path.ChangeExtension(Directory.GetFiles(_node.At("data/t-0"), "*.log").Max(StringComparer.Ordinal), ".snapshot");
+        Polling.Until(() => File.Exists(lastSnapshot) && File.Exists(_node.At("data/t-0/leader-epoch-checkpoint")));
         var before = FolderFingerprint.Compute(_node.At("data/t-0"));
         _node.CreateTopic("T", partitions: 2);
         using var client = _node.Connect();

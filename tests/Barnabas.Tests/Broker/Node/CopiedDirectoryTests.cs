@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Log;
 
@@ -15,7 +16,7 @@ public sealed class CopiedDirectoryTests
         await using var node = TestNode.With(["old"]);
         await node.Start();
         await node.Stop();
-        Copy(node.At("old"), node.At("new"));
+        LiveFolder.Copy(node.At("old"), node.At("new"));
         node.SetDirectories(directories.Split(','));
         Assert.Contains(
             "one is a copy of the other; remove the copy from log.dirs", await node.AssertStartupFails(), StringComparison.Ordinal);
@@ -60,7 +61,7 @@ public sealed class CopiedDirectoryTests
         node.Settings.Add($"metadata.log.dir={node.At("metadata")}");
         await node.Start();
         await node.Stop();
-        Copy(node.At("metadata"), node.At("backup"));
+        LiveFolder.Copy(node.At("metadata"), node.At("backup"));
         await node.Start();
         node.CreateTopic("orders");
         Assert.Equal(0, Produce(node));
@@ -84,15 +85,5 @@ public sealed class CopiedDirectoryTests
         var response = client.Produce("orders", 0, LogFixture.Batch(3, new BatchOptions()));
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return response.BaseOffset;
-    }
-
-    private static void Copy(string from, string to)
-    {
-        foreach (var file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
-        {
-            var target = Path.Join(to, Path.GetRelativePath(from, file));
-            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-            File.Copy(file, target);
-        }
     }
 }

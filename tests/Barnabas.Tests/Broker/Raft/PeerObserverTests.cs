@@ -97,7 +97,7 @@ public sealed class PeerObserverTests
     }
 
     private static byte[] Log(string directory) =>
-        [.. Directory.GetFiles(directory, "*.log").Order(StringComparer.Ordinal).SelectMany(File.ReadAllBytes)];
+        LiveFolder.Read(() => Directory.GetFiles(directory, "*.log").Order(StringComparer.Ordinal).SelectMany(File.ReadAllBytes).ToArray());
 
     private static string Properties(TestNode node, int controllerPort, int port)
     {

@@ -205,7 +205,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Stop();
 
         // The metadata now has the new directory, so a copy in the old one is stray.
-        CopyFolder(_node.At($"b/{name}"), _node.At($"a/{name}"));
+        LiveFolder.Copy(_node.At($"b/{name}"), _node.At($"a/{name}"));
         File.Delete(_node.At($"a/{name}/00000000000000000000.log"));
         await _node.Start();
         Assert.Equal(1, EndOffset("t", ParsePartition(name)));
@@ -315,15 +315,6 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     private static int ParsePartition(string directory) =>
         int.Parse(directory.Split('-')[^1], System.Globalization.CultureInfo.InvariantCulture);
-
-    private static void CopyFolder(string from, string to)
-    {
-        Directory.CreateDirectory(to);
-        foreach (var file in Directory.GetFiles(from))
-        {
-            File.Copy(file, Path.Join(to, Path.GetFileName(file)));
-        }
-    }
 
     // Creates four partitions of "t", two per directory, with one record each, and stops the node cleanly.
     private async Task StartWithRecords()
