@@ -25,6 +25,11 @@ public sealed class GapCheckTests
     public void Check_on_a_slow_network_fetches_only_the_batches_that_it_compares() =>
         Assert.Equal([1, 1, 2], CheckFirstBatch(20, ResponseBytes).Responses);
 
+    // A lower limit could hide the batch that this one overlaps, and would not make the response of an intact log smaller.
+    [Fact]
+    public void Last_batch_of_a_log_gets_the_full_check_in_single_batches_on_a_slow_network() =>
+        Assert.Equal([1, 0, 1, 1], CheckFirstBatch(1, ResponseBytes).Responses);
+
     // Both results count batches. The first response is the one that starts the check.
     private static (List<int> Responses, int Mirrored) CheckFirstBatch(int count, int networkBytes)
     {
