@@ -89,13 +89,31 @@ internal sealed class TopicSynchronizer
             && found.Mirror == context.Config.Name).ToHashSet();
         var existing = isExpectedCluster ? confirmed.Select(topic => sources[topic.Name]).Concat(promoted) : [];
         var added = isExpectedCluster ? FindNew(context, matching) : [];
+        var admitted = new List<(SourceTopic Source, Settings Settings)>();
         CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () =>
             ReadSettings(context, address, existing, Update, () =>
-                groups.Prepare(context, metadata, address, [.. added.Select(source => source.Name!)], isPrepared =>
-                    ReadSettings(context, address, isPrepared ? added : [], Create, () =>
-                        done(isExpectedCluster ? address : null, confirmed)))));
+                ReadSettings(context, address, added, Admit, () => Create(() => done(isExpectedCluster ? address : null, confirmed)))));
 
-        void Create(SourceTopic source, Settings settings, Action applied) => TopicUpdates.Create(context, source, settings, applied);
+        void Admit(SourceTopic source, Settings settings, Action applied)
+        {
+            // After a failback, a topic that is deleted here would otherwise return from its own mirror.
+            if (MirrorsThisCluster(context, settings))
+            {
+                context.Result.AddNote(source.Name!, "not mirrored, because the source topic is a mirror of this cluster");
+            }
+            else
+            {
+                admitted.Add((source, settings));
+            }
+
+            applied();
+        }
+
+        // The groups of a topic that is left out must not replace the configuration of local groups.
+        void Create(Action created) =>
+            groups.Prepare(context, metadata, address, [.. admitted.Select(each => each.Source.Name!)], isPrepared => SyncContext.ForEach(
+                isPrepared && context.IsActive() ? admitted : [],
+                (each, next) => TopicUpdates.Create(context, each.Source, each.Settings, next), created));
 
         void Update(SourceTopic source, Settings settings, Action applied)
         {
@@ -109,6 +127,11 @@ internal sealed class TopicSynchronizer
             applied();
         }
     }
+
+    private static bool MirrorsThisCluster(SyncContext context, Settings settings) =>
+        MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey))?.ClusterId
+            == context.Local.Broker.Admin.ClusterId
+        && MirrorTopicSettings.ParseState(settings.GetValueOrDefault(MirrorTopicSettings.StateKey)) != MirrorState.Promoted;
 
     private static void NoteIfWritable(SyncContext context, SourceTopic source, Settings settings)
     {

@@ -19,16 +19,6 @@ internal static class TopicUpdates
     /// <summary>Creates the copy of a source topic that has these effective settings.</summary>
     public static void Create(SyncContext context, SourceTopic source, Settings settings, Action done)
     {
-        // After a failback, a topic that is deleted here would otherwise return from its own mirror.
-        var origin = MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey));
-        if (origin?.ClusterId == context.Local.Broker.Admin.ClusterId
-            && MirrorTopicSettings.ParseState(settings.GetValueOrDefault(MirrorTopicSettings.StateKey)) != MirrorState.Promoted)
-        {
-            context.Result.AddNote(source.Name!, "not mirrored, because the source topic is a mirror of this cluster");
-            done();
-            return;
-        }
-
         var request = new CreateTopicsRequest { Topics = [Describe(context, source, settings)], TimeoutMs = ControllerTimeoutMs };
         context.Local.SendToController<CreateTopicsResponse>(request, (response, error) =>
         {

@@ -27,7 +27,7 @@ internal sealed class GroupConfigSynchronizer
     /// <param name="context">The synchronization.</param>
     /// <param name="address">A source broker that responds.</param>
     /// <param name="listed">The source's groups that match the mirror's patterns.</param>
-    /// <param name="isReader">For each group whose offsets could be read, whether it reads a mirror topic in the source.</param>
+    /// <param name="isReader">For each group that is known to have offsets, whether it reads a mirror topic in the source.</param>
     /// <param name="done">Runs at the end.</param>
     public void Run(
         SyncContext context, HostAndPort address, List<ListGroupsResponse.ListedGroup> listed, Dictionary<string, bool> isReader,
@@ -35,7 +35,7 @@ internal sealed class GroupConfigSynchronizer
         ListConfigured(context, address, configured =>
         {
             // A classic group has no settings, and a group can have settings before its first member joins.
-            // A group whose offsets are unavailable may read a mirror topic.
+            // A group that has no offsets yet, or whose offsets are unavailable, may read a mirror topic.
             var names = listed.Where(group => group.GroupType is not ("" or "classic" or "Classic")).Select(group => group.GroupId)
                 .Where(group => isReader.GetValueOrDefault(group, true))
                 .Union(configured.Except(listed.Select(group => group.GroupId))

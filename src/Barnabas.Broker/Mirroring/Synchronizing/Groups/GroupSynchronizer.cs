@@ -71,7 +71,7 @@ internal sealed class GroupSynchronizer(TargetCluster local)
     }
 
     private static Dictionary<string, bool> Classify(ReadGroups read, ICollection<string> topics) =>
-        read.SelectMany(kind => kind.Groups).GroupBy(group => group.Group)
+        read.SelectMany(kind => kind.Groups).Where(group => group.Positions.Count > 0).GroupBy(group => group.Group)
             .ToDictionary(group => group.Key, group => group.Any(positions => positions.Reads(topics)));
 
     private void InheritLocalGroups(Action done)
