@@ -118,8 +118,8 @@ public sealed class MixedScheduleTests
     // Returns the release time of each key, and fails if a key was released twice.
     private static Dictionary<string, long> ReadTarget(BrokerProcess broker) => Read(broker, Target).ToDictionary();
 
-    private static string ReadLatestSnapshot(BrokerProcess broker) => Encoding.Latin1.GetString(File.ReadAllBytes(
-        Directory.GetFiles(Path.Join(broker.DataFolder, "__cluster_metadata-0"), "*.checkpoint").Max(StringComparer.Ordinal)!));
+    private static string ReadLatestSnapshot(BrokerProcess broker) => Encoding.Latin1.GetString(LiveFolder.Read(() => File.ReadAllBytes(
+        Directory.GetFiles(Path.Join(broker.DataFolder, "__cluster_metadata-0"), "*.checkpoint").Max(StringComparer.Ordinal)!)));
 
     private static void ReplaceClusterDefaults(BrokerProcess broker)
     {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
 
@@ -14,9 +15,8 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
     public static List<Batch> ReadFromFolder(string folder)
     {
         var batches = new List<Batch>();
-        foreach (var file in Directory.EnumerateFiles(folder, "*.log").Order())
+        foreach (var bytes in LiveFolder.Read(() => Directory.GetFiles(folder, "*.log").Order().Select(File.ReadAllBytes).ToList()))
         {
-            var bytes = File.ReadAllBytes(file);
             for (var at = 0; IsBatch(bytes, at, out var length); at += length)
             {
                 batches.Add(ReadHeader(bytes, at));

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Barnabas.Conformance.Histories.Mixed.Checks;
 using Barnabas.Conformance.Histories.Mixed.Nodes;
+using Barnabas.Shared;
 using Microsoft.Win32.SafeHandles;
 
 namespace Barnabas.Conformance.Histories.Mixed.Actions;
@@ -40,7 +41,7 @@ internal static partial class ColdReader
 
     private static void EvictSegments(string folder)
     {
-        foreach (var path in Directory.Exists(folder) ? Directory.GetFiles(folder, "*.log") : [])
+        foreach (var path in LiveFolder.Read(() => Directory.Exists(folder) ? Directory.GetFiles(folder, "*.log") : []))
         {
             try
             {
@@ -49,9 +50,9 @@ internal static partial class ColdReader
                 Assert.Equal(0, WriteBack(file, 0, 0, WriteAndWait));
                 Assert.Equal(0, Advise(file, 0, 0, DontNeed));
             }
-            catch (FileNotFoundException)
+            catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
             {
-                // Retention or compaction has removed the segment.
+                // Retention, compaction or a move has removed the segment.
             }
         }
     }
