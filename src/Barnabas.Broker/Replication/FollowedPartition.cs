@@ -60,4 +60,7 @@ internal sealed class FollowedPartition
 
     /// <summary>The timer that ends the partition's backoff.</summary>
     public LoopTimer? BackoffTimer { get; set; }
+
+    /// <summary>The loop's time at which the latest backoff ends.</summary>
+    public long BackoffEndUs { get; set; }
 }

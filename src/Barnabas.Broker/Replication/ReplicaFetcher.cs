@@ -41,12 +41,15 @@ internal sealed class ReplicaFetcher
     // The pending fetch session changes: partitions that are new or have advanced, and partitions to forget.
     private readonly List<FollowedPartition> _updated = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _forgotten = [];
+
+    // The partitions by the end of their backoff. An entry is outdated once its timer has fired, was canceled or was set again.
+    private readonly PriorityQueue<FollowedPartition, long> _backoffs = new();
     private readonly LoopTimer _retryTimer;
     private readonly CatchUpScheduler _catchUp;
     private PeerConnection? _connection;
     private BufferLease? _responseBuffer;
     private int _pendingAppends;
-    private long _sentUs, _backoffEndUs;
+    private long _sentUs;
 
     // When to warn next. Null while the leader responds or no partition is fetched.
     private long? _nextWarningUs;
@@ -115,6 +118,7 @@ internal sealed class ReplicaFetcher
             if (_partitions.Count == 0)
             {
                 _updated.Clear();
+                _backoffs.Clear();
                 _nextWarningUs = null;
                 SetLost(isLost: false);
             }
@@ -172,10 +176,11 @@ internal sealed class ReplicaFetcher
 
         // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
         var later = _updated.FindAll(followed => _forgotten.Contains(followed.Key));
+        var maxWaitMs = GetMaxWaitMs();
         var request = new FetchRequest
         {
             ReplicaState = { ReplicaId = _dependencies.NodeId, ReplicaEpoch = _dependencies.BrokerEpoch() },
-            MaxWaitMs = later.Count > 0 ? 0 : GetMaxWaitMs(),
+            MaxWaitMs = later.Count > 0 ? 0 : maxWaitMs,
             MinBytes = _dependencies.Config.MinFetchBytes,
             MaxBytes = _dependencies.Config.MaxResponseBytes,
             SessionId = _sessionId,
@@ -203,8 +208,17 @@ internal sealed class ReplicaFetcher
     // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
     private int GetMaxWaitMs()
     {
-        var backoffMs = (_backoffEndUs - _shared.Loop.NowUs) / 1000;
-        return backoffMs > 0 && backoffMs < _dependencies.Config.MaxFetchWaitMs ? (int)backoffMs : _dependencies.Config.MaxFetchWaitMs;
+        while (_backoffs.TryPeek(out var followed, out var endUs))
+        {
+            if (followed.BackoffTimer!.IsSet && followed.BackoffEndUs == endUs)
+            {
+                return (int)Math.Min((Math.Max(0, endUs - _shared.Loop.NowUs) / 1000) + 1, _dependencies.Config.MaxFetchWaitMs);
+            }
+
+            _backoffs.Dequeue();
+        }
+
+        return _dependencies.Config.MaxFetchWaitMs;
     }
 
     private FetchRequest.FetchPartition BuildPartitionRequest(FollowedPartition followed)
@@ -452,8 +466,8 @@ internal sealed class ReplicaFetcher
             FetchNext();
         });
         followed.BackoffTimer.Set(ms);
-        var (nowUs, endsUs) = (_shared.Loop.NowUs, _shared.Loop.DueIn(ms));
-        _backoffEndUs = _backoffEndUs <= nowUs ? endsUs : Math.Min(_backoffEndUs, endsUs);
+        followed.BackoffEndUs = _shared.Loop.DueIn(ms);
+        _backoffs.Enqueue(followed, followed.BackoffEndUs);
     }
 
     // Removes a partition from the fetch session. If a partition with an error stayed in the session, the leader would respond to every
