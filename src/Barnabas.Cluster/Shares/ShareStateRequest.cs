@@ -30,6 +30,12 @@ public sealed record ShareStateRequest(ApiKey Api, SharePartitionKey Key)
     public IReadOnlyList<StoredRange> Ranges { get; init; } = [];
 
     /// <summary>
+    /// If the state exceeds this offset, a read neither stores its leader epoch nor fences. The stored epoch then still shows that the
+    /// state is about lost records. Null means no condition. Only a Barnabas coordinator applies it.
+    /// </summary>
+    public long? ValidEndOffset { get; init; }
+
+    /// <summary>
     /// Returns true, on any thread, if the sender wants no further attempt. The request is then not retried, because it could
     /// replace or delete state that is in use again. Null if retries are always safe.
     /// </summary>
@@ -74,4 +80,8 @@ public sealed record ShareStateResult(ErrorCode Error, string? ErrorMessage = nu
     /// <summary>Whether the coordinator could not be reached or could not commit, so that a later attempt may succeed.</summary>
     public bool IsUnavailable =>
         Error is ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator;
+
+    /// <summary>Returns whether the state describes a record at or after an offset. No state exceeds null.</summary>
+    public bool Exceeds(long? endOffset) =>
+        StartOffset > endOffset || Ranges.Any(range => !range.IsPlaceholder && range.LastOffset >= endOffset);
 }

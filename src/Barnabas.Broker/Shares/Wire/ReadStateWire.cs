@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Barnabas.Base;
 using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
@@ -7,6 +8,8 @@ namespace Barnabas.Broker.Shares.Wire;
 /// <summary>Converts ReadShareGroupState messages. Stateless.</summary>
 internal sealed class ReadStateWire : ShareStateWire<ReadShareGroupStateRequest, ReadShareGroupStateResponse>
 {
+    private const uint ValidEndTag = (uint)ApiTable.FirstPrivateKey;
+
     public override ApiKey Api => ApiKey.ReadShareGroupState;
 
     public override List<List<ShareStateRequest>> ReadRequests(ReadShareGroupStateRequest message) =>
@@ -14,6 +17,7 @@ internal sealed class ReadStateWire : ShareStateWire<ReadShareGroupStateRequest,
             new ShareStateRequest(Api, new(message.GroupId, topic.TopicId, partition.Partition))
             {
                 LeaderEpoch = partition.LeaderEpoch,
+                ValidEndOffset = DecodeValidEnd(partition.UnknownTags),
             }));
 
     protected override ReadShareGroupStateRequest CreateRequest(
@@ -27,6 +31,7 @@ internal sealed class ReadStateWire : ShareStateWire<ReadShareGroupStateRequest,
             {
                 Partition = request.Key.Partition,
                 LeaderEpoch = request.LeaderEpoch,
+                UnknownTags = request.ValidEndOffset is { } offset ? [EncodeValidEnd(offset)] : null,
             })],
         })],
     };
@@ -59,4 +64,16 @@ internal sealed class ReadStateWire : ShareStateWire<ReadShareGroupStateRequest,
                 Ranges = result.StateBatches.ConvertAll(
                     batch => new StoredRange(batch.FirstOffset, batch.LastOffset, (DeliveryState)batch.DeliveryState, batch.DeliveryCount)),
             }));
+
+    private static long? DecodeValidEnd(List<UnknownTag>? fields) =>
+        fields?.Find(field => field.Tag == ValidEndTag).Bytes is { Length: sizeof(long) } bytes
+            ? BinaryPrimitives.ReadInt64BigEndian(bytes)
+            : null;
+
+    private static UnknownTag EncodeValidEnd(long offset)
+    {
+        var bytes = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, offset);
+        return new UnknownTag(ValidEndTag, bytes);
+    }
 }

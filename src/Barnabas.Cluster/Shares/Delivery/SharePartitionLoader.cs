@@ -40,13 +40,13 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                 : partition.LeaderEpoch));
     }
 
-    private static bool Exceeds(ShareStateResult state, long endOffset) =>
-        state.StartOffset > endOffset || state.Ranges.Any(range => !range.IsPlaceholder && range.LastOffset >= endOffset);
-
-    private void Read(LeaderTerm term, ShareStateResult? summary, int epoch)
+    // The state is known to be valid up to checkedOffset, although an election may be earlier.
+    private void Read(LeaderTerm term, ShareStateResult? summary, int epoch, long checkedOffset = -1)
     {
         var isOwnEpoch = epoch == partition.LeaderEpoch;
-        Send(ShareStateRequest.Read(partition.Key, epoch), OnRead, isOwnEpoch ? null : OnFenced);
+        var storedEpoch = summary?.LeaderEpoch ?? 0;
+        long? validEnd = storedEpoch < term.FirstEpoch ? Math.Max(checkedOffset, FindSuccessorStart(term, storedEpoch)) : null;
+        Send(ShareStateRequest.Read(partition.Key, epoch) with { ValidEndOffset = validEnd }, OnRead, isOwnEpoch ? null : OnFenced);
 
         // Another leader has stored its epoch since the summary, or an initialization has reset the stored epoch but not the fencing.
         // A Kafka coordinator then keeps the epoch 0 until a higher epoch reads, so the state may even be this leader's own.
@@ -58,13 +58,12 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             // An earlier leader can have delivered only the records that its successor had. The log may have grown since, so its end
             // does not reveal a loss. An offset that an administrator has set, possibly after the summary, has the epoch 0 and no ranges,
             // and may be later.
-            var storedEpoch = summary?.LeaderEpoch ?? 0;
             var isFromLeader = (storedEpoch > 0 && summary?.StateEpoch == state.StateEpoch) || state.Ranges.Count > 0;
             var endOffset = isFromLeader && storedEpoch < term.FirstEpoch
                 ? FindSuccessorStart(term, storedEpoch)
                 : partition.Replica.View.LogEndOffset;
             _needsPlaceholder = !isFromLeader && partition.LeaderEpoch == 0 && state.StartOffset > 0;
-            if (Exceeds(state, endOffset))
+            if (state.Exceeds(endOffset))
             {
                 // Clients repeat a failed load immediately, and each attempt would log the warning.
                 if (!VerifySession())
@@ -78,9 +77,9 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                     + "on.");
                 Truncate(state, endOffset);
             }
-            else if (!isOwnEpoch)
+            else if (!isOwnEpoch || state.Exceeds(validEnd))
             {
-                Read(term, summary, partition.LeaderEpoch);
+                Read(term, summary, partition.LeaderEpoch, state.StartOffset);
             }
             else
             {
@@ -115,7 +114,7 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
 
         // The read stores this leader's epoch, which the initialization has reset. Ranges must not be stored without it.
         Initialize(state.StateEpoch, Math.Min(state.StartOffset, endOffset), () =>
-            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch), OnRead));
+            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch) with { ValidEndOffset = endOffset }, OnRead));
 
         // Until that read, a deposed leader may still have written.
         void OnRead(ShareStateResult current)
@@ -126,7 +125,7 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                 DeliveryCompleteCount = 0,
                 Ranges = StoredRanges.Merge(ranges, current.Ranges, current.StartOffset),
             };
-            if (Exceeds(kept, endOffset))
+            if (current.Exceeds(endOffset))
             {
                 Truncate(kept, endOffset);
                 return;

@@ -47,6 +47,15 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
 
     private static ShareStateResult Invalid(string message) => new(ErrorCode.InvalidRequest, message);
 
+    private static ShareStateResult Describe(ShareState state) => new(ErrorCode.None)
+    {
+        StateEpoch = state.StateEpoch,
+        LeaderEpoch = state.LeaderEpoch,
+        StartOffset = state.StartOffset,
+        DeliveryCompleteCount = state.DeliveryCompleteCount,
+        Ranges = state.Ranges,
+    };
+
     private ShareStateResult? Validate(ShareCoordinator.Entry? entry)
     {
         var isWrite = request.Api == ApiKey.WriteShareGroupState;
@@ -78,7 +87,8 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
                 var update = CreateUpdate(state!) with { LeaderEpoch = entry!.HighestLeaderEpoch };
                 decision.Add(CreateRecord(coordinator, entry, update, nowMs));
                 return ShareStateResult.Success;
-            case ApiKey.ReadShareGroupState when request.LeaderEpoch != state!.LeaderEpoch:
+            case ApiKey.ReadShareGroupState
+                when request.LeaderEpoch != state!.LeaderEpoch && !Describe(state).Exceeds(request.ValidEndOffset):
                 decision.Add(CreateRecord(coordinator, entry!, state with { LeaderEpoch = request.LeaderEpoch }, nowMs));
                 break;
             case ApiKey.DeleteShareGroupState when state is not null:
@@ -86,14 +96,7 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
                 return ShareStateResult.Success;
         }
 
-        return state is null ? EmptySummary : new ShareStateResult(ErrorCode.None)
-        {
-            StateEpoch = state.StateEpoch,
-            LeaderEpoch = state.LeaderEpoch,
-            StartOffset = state.StartOffset,
-            DeliveryCompleteCount = state.DeliveryCompleteCount,
-            Ranges = state.Ranges,
-        };
+        return state is null ? EmptySummary : Describe(state);
     }
 
     // A delayed write must not move the start offset back, because the ranges below it are already forgotten.

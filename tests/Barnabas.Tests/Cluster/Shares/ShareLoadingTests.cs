@@ -100,8 +100,9 @@ public sealed class ShareLoadingTests
         Assert.Equal("4-19#1", share.Fetch("a").Result);
     }
 
-    [Fact]
-    public void Late_write_after_the_initialization_of_an_interrupted_load_is_discarded()
+    [Theory]
+    [InlineData(true, 0), InlineData(true, 1), InlineData(true, 2), InlineData(false, 0), InlineData(false, 1), InlineData(false, 2)]
+    public void Late_write_during_an_interrupted_load_is_discarded(bool followsInitialization, int laterRequests)
     {
         using var share = new ShareFixture();
         share.ChangeLeader(share.Topic, isLeader: true);
@@ -111,12 +112,19 @@ public sealed class ShareLoadingTests
             Ranges = [new(6, 10, DeliveryState.Acknowledged, 1)],
         };
         share.Call(ShareStateRequest.Read(share.Key, write.LeaderEpoch));
-        share.Call(write);
+        share.Call(followsInitialization ? write : write with { StartOffset = 4, Ranges = [] });
         share.ChangeLeader(share.Topic, isLeader: true);
         share.Append(16);
-        StartLoad(share, completedRequests: 3);
+        StartLoad(share, completedRequests: followsInitialization ? 3 : 2);
         Assert.Equal("4: ", share.Stored);
         Assert.Equal(ErrorCode.None, share.Call(write).Error);
+        for (var i = 0; i < laterRequests; i++)
+        {
+            var (request, done) = share.Held.Dequeue();
+            share.Submit(request, done);
+            share.Host.Pump();
+        }
+
         share.Disconnect("a");
         share.FailHeld();
         share.HoldsRequests = false;
