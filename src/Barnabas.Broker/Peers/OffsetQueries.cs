@@ -2,7 +2,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Peers;
 
-/// <summary>Creates the ListOffsets requests that a broker sends. Stateless.</summary>
+/// <summary>Creates the ListOffsets requests that a broker sends as a consumer. Stateless.</summary>
 internal static class OffsetQueries
 {
     /// <summary>The leader does not validate this epoch.</summary>
@@ -10,10 +10,9 @@ internal static class OffsetQueries
 
     private const int ConsumerReplicaId = -1;
 
-    /// <summary>Creates a request for the same timestamp in several partitions. By default, it is a consumer's request.</summary>
+    /// <summary>Creates a request for the same timestamp in several partitions.</summary>
     public static ListOffsetsRequest Create(
-        IEnumerable<(string Topic, int Partition, int LeaderEpoch)> partitions, long timestamp, sbyte isolationLevel = 0,
-        int replicaId = ConsumerReplicaId)
+        IEnumerable<(string Topic, int Partition, int LeaderEpoch)> partitions, long timestamp, sbyte isolationLevel = 0)
     {
         var topics = partitions.GroupBy(each => each.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
         {
@@ -23,6 +22,6 @@ internal static class OffsetQueries
                 PartitionIndex = each.Partition, CurrentLeaderEpoch = each.LeaderEpoch, Timestamp = timestamp,
             })],
         });
-        return new ListOffsetsRequest { ReplicaId = replicaId, IsolationLevel = isolationLevel, Topics = [.. topics] };
+        return new ListOffsetsRequest { ReplicaId = ConsumerReplicaId, IsolationLevel = isolationLevel, Topics = [.. topics] };
     }
 }
