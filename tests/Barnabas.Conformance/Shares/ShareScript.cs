@@ -273,6 +273,10 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         Record("new state", Summary("state", topic), 1);
         Record("old state epoch", InitializeState(topic, 2, 0), 0);
         Record("negative leader epoch", Read("state", topic, -1), 0);
+        var conditional = Read("state", topic, 2, [new(32000, new byte[sizeof(long)])]);
+        Assert.Equal(ErrorCode.None, conditional.Results[0].Partitions[0].ErrorCode);
+        Record("read with a valid end offset", conditional, 0);
+        Record("that read has fenced", Read("state", topic, 1), 0);
         Record("read raises the leader epoch", Read("state", topic, 4), 0);
         Record("read by an old leader", Read("state", topic, 3), 0);
         Record("write by an old leader", Write(topic, 3, 3, 0, 0), 1);
@@ -338,9 +342,14 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
             },
             0);
 
-    private ReadShareGroupStateResponse Read(string group, Uuid topic, int leaderEpoch) => _admin.Call<ReadShareGroupStateResponse>(
-        new ReadShareGroupStateRequest { GroupId = group,
-            Topics = [new() { TopicId = topic, Partitions = [new() { LeaderEpoch = leaderEpoch }] }] }, 0);
+    private ReadShareGroupStateResponse Read(string group, Uuid topic, int leaderEpoch, List<UnknownTag>? tags = null) =>
+        _admin.Call<ReadShareGroupStateResponse>(
+            new ReadShareGroupStateRequest
+            {
+                GroupId = group,
+                Topics = [new() { TopicId = topic, Partitions = [new() { LeaderEpoch = leaderEpoch, UnknownTags = tags }] }],
+            },
+            0);
 
     private ReadShareGroupStateSummaryResponse Summary(string group, Uuid topic, int partition = 0, short version = 1) =>
         _admin.Call<ReadShareGroupStateSummaryResponse>(

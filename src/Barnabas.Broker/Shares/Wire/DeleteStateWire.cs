@@ -13,7 +13,7 @@ internal sealed class DeleteStateWire : ShareStateWire<DeleteShareGroupStateRequ
         message.Topics.ConvertAll(topic => topic.Partitions.ConvertAll(partition =>
             new ShareStateRequest(Api, new(message.GroupId, topic.TopicId, partition.Partition))));
 
-    protected override DeleteShareGroupStateRequest CreateRequest(
+    public override DeleteShareGroupStateRequest CreateRequest(
         string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics) => new()
     {
         GroupId = groupId,

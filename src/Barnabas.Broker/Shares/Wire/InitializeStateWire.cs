@@ -17,7 +17,7 @@ internal sealed class InitializeStateWire : ShareStateWire<InitializeShareGroupS
                 StartOffset = partition.StartOffset,
             }));
 
-    protected override InitializeShareGroupStateRequest CreateRequest(
+    public override InitializeShareGroupStateRequest CreateRequest(
         string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics) => new()
     {
         GroupId = groupId,

@@ -20,7 +20,7 @@ internal sealed class ReadStateWire : ShareStateWire<ReadShareGroupStateRequest,
                 ValidEndOffset = DecodeValidEnd(partition.UnknownTags),
             }));
 
-    protected override ReadShareGroupStateRequest CreateRequest(
+    public override ReadShareGroupStateRequest CreateRequest(
         string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics) => new()
     {
         GroupId = groupId,

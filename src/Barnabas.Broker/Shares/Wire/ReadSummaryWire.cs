@@ -16,7 +16,7 @@ internal sealed class ReadSummaryWire : ShareStateWire<ReadShareGroupStateSummar
                 LeaderEpoch = partition.LeaderEpoch,
             }));
 
-    protected override ReadShareGroupStateSummaryRequest CreateRequest(
+    public override ReadShareGroupStateSummaryRequest CreateRequest(
         string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics) => new()
     {
         GroupId = groupId,

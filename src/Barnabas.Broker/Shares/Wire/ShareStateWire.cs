@@ -50,7 +50,7 @@ internal abstract class ShareStateWire<TRequest, TResponse> : ShareStateWire
     public TResponse CreateErrorResponse(TRequest message, ShareStateResult error) => CreateResponse(ReadRequests(message)
         .SelectMany(topic => topic, (_, request) => new SharePartitionResult(request.Key.TopicId, request.Key.Partition, error)));
 
-    protected abstract TRequest CreateRequest(string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics);
+    public abstract TRequest CreateRequest(string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics);
 
     protected abstract TResponse CreateResponse(IEnumerable<IGrouping<Uuid, SharePartitionResult>> topics);
 

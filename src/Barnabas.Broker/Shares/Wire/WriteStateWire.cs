@@ -21,7 +21,7 @@ internal sealed class WriteStateWire : ShareStateWire<WriteShareGroupStateReques
                     batch => new StoredRange(batch.FirstOffset, batch.LastOffset, (DeliveryState)batch.DeliveryState, batch.DeliveryCount)),
             }));
 
-    protected override WriteShareGroupStateRequest CreateRequest(
+    public override WriteShareGroupStateRequest CreateRequest(
         string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics) => new()
     {
         GroupId = groupId,

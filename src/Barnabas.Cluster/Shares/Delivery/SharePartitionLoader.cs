@@ -49,8 +49,21 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         Send(ShareStateRequest.Read(partition.Key, epoch) with { ValidEndOffset = validEnd }, OnRead, isOwnEpoch ? null : OnFenced);
 
         // Another leader has stored its epoch since the summary, or an initialization has reset the stored epoch but not the fencing.
-        // A Kafka coordinator then keeps the epoch 0 until a higher epoch reads, so the state may even be this leader's own.
         void OnFenced() => Send(ShareStateRequest.ReadSummary(partition.Key), current =>
+        {
+            if (current.LeaderEpoch != 0)
+            {
+                Read(term, current, partition.LeaderEpoch);
+                return;
+            }
+
+            // If a deposed leader writes before this read, the next summary has that leader's epoch.
+            var fence = ShareStateRequest.Read(partition.Key, partition.LeaderEpoch) with { ValidEndOffset = current.StartOffset };
+            Send(fence, _ => ReadAfterInitialization());
+        });
+
+        // A Kafka coordinator keeps the epoch 0 until a higher epoch reads, so the state may even be this leader's own.
+        void ReadAfterInitialization() => Send(ShareStateRequest.ReadSummary(partition.Key), current =>
             Read(term, current.LeaderEpoch == 0 ? current with { LeaderEpoch = partition.LeaderEpoch } : current, partition.LeaderEpoch));
 
         void OnRead(ShareStateResult state)

@@ -101,6 +101,27 @@ public sealed class ShareLoadingTests
     }
 
     [Theory]
+    [InlineData(1), InlineData(2), InlineData(3)]
+    public void Late_write_during_the_load_after_an_initialization_is_discarded(int completedRequests)
+    {
+        using var share = new ShareFixture();
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var write = new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+        {
+            StateEpoch = 1, LeaderEpoch = share.Topic.State.LeaderEpoch, StartOffset = 11,
+        };
+        share.Call(ShareStateRequest.Read(share.Key, write.LeaderEpoch));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        share.Call(ShareStateRequest.Initialize(share.Key, 1, 4));
+        var fetch = StartLoad(share, completedRequests);
+        Assert.Equal(ErrorCode.None, share.Call(write).Error);
+        share.Resume();
+        Assert.Equal("4-19#1", fetch.Result);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, share.Call(write).Error);
+    }
+
+    [Theory]
     [InlineData(true, 0), InlineData(true, 1), InlineData(true, 2), InlineData(false, 0), InlineData(false, 1), InlineData(false, 2)]
     public void Late_write_during_an_interrupted_load_is_discarded(bool followsInitialization, int laterRequests)
     {
