@@ -13,12 +13,19 @@ public sealed class CatchUpTests
             settings: new Dictionary<string, string> { ["replica.fetch.max.bytes"] = "200" });
         world.Bootstrap();
         world.CreateTopic();
-        var writer = new ClusterWriter(world, 0, world.Connections, world.Random.Split());
-        writer.Start();
-        world.RunUntil(() => writer.Acknowledged.Count > 2, "records are committed");
-        var follower = world.Hosts.First(host => host.Node!.Find(world.TopicId, 0)?.State.IsLeader == false);
+
+        // A leader delays a fetch only if its session has a partition.
+        world.CreateTopic("idle", world.Size);
+        for (var partition = 0; partition < WholeClusterWorld.Partitions; partition++)
+        {
+            new ClusterWriter(world, partition, world.Connections, world.Random.Split()).Start();
+        }
+
+        // Both partitions need the same leader, so that their backoffs overlap in one fetcher.
+        var follower = world.Hosts.Single(host => host.Node!.Find(world.TopicId, 0)?.State.IsLeader == true);
         follower.Stop(StopKind.Clean);
         world.RunFor(60_000);
+        Assert.Equal(world.GetReplicas(0).First().State.LeaderId, world.GetReplicas(1).First().State.LeaderId);
         var end = world.GetReplicas(0).Max(replica => replica.View.LogEndOffset);
 
         follower.Start();
