@@ -60,7 +60,9 @@ public sealed class LogCopy : IDisposable
 
             var localEnd = _log.View.Epochs.GetEndOffset(end.Epoch, _log.LogEndOffset);
             var commonEnd = localEnd.Epoch == Epochs.LeaderEpochs.UndefinedEpoch ? 0 : Math.Min(end.StartOffset, localEnd.StartOffset);
-            if (commonEnd <= _log.View.LogStartOffset)
+
+            // The source's first epoch may have begun before its log start offset, so a match up to that offset proves nothing.
+            if (commonEnd <= Math.Max(_log.View.LogStartOffset, source.LogStartOffset))
             {
                 return false;
             }

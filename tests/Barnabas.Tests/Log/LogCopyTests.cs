@@ -42,6 +42,22 @@ public sealed class LogCopyTests : IDisposable
         Assert.Equal(57, _target.Append(3, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 57 }, epoch: 2).BaseOffset);
     }
 
+    [Theory]
+    [InlineData(3), InlineData(5)]
+    public void Earlier_copy_that_shares_no_record_with_the_source_is_not_resumed(int sourceStart)
+    {
+        for (var i = 0; i < 5; i++)
+        {
+            _target.Append(epoch: 0);
+        }
+
+        // The source has discarded a diverging log, and its next epoch may have begun at any earlier offset.
+        _source.Log.TruncateFully(sourceStart, _source.NowMs);
+        _source.Append(epoch: 1);
+        using var copy = new LogCopy(_target.Log, _source.Log.View);
+        Assert.False(copy.Reconcile(_source.Log.View));
+    }
+
     [Fact]
     public void Reopened_copy_recognizes_retries_of_the_last_five_batches()
     {
