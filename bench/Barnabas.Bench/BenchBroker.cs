@@ -90,6 +90,9 @@ internal sealed partial class BenchBroker : IDisposable
     /// <summary>Returns the broker's resident memory in MiB.</summary>
     public long ResidentMiB() => ReadStatusMiB("VmRSS:");
 
+    /// <summary>Returns the part of the resident memory that no file backs, in MiB.</summary>
+    public long PrivateMiB() => ReadStatusMiB("RssAnon:");
+
     /// <summary>Returns the highest resident memory since the broker started, in MiB.</summary>
     public long PeakResidentMiB() => ReadStatusMiB("VmHWM:");
 

@@ -1,5 +1,3 @@
-using Barnabas.Compare.Workloads;
-
 namespace Barnabas.Compare.Reports;
 
 /// <summary>
@@ -36,73 +34,6 @@ internal static class Charts
         }
 
         return Document(title, Top + (figures.Length * RowHeight), shapes);
-    }
-
-    /// <summary>Draws throughput and CPU time against the number of topics, side by side.</summary>
-    public static string DrawSweep(Figure[] rates, Figure[] costs) => Document("Throughput and CPU time by the number of topics", 340,
-    [
-        .. DrawLines(0, "Million records per second (higher is better)", rates, divisor: 1e6),
-        .. DrawLines(Width / 2, "Broker CPU seconds per GB (lower is better)", costs, divisor: 1),
-        Legend((Width / 2) - 85, 332),
-    ]);
-
-    private static IEnumerable<string> DrawLines(int left, string title, Figure[] figures, double divisor)
-    {
-        const int Top = 48, Bottom = 262, AxisLeft = 40, AxisWidth = 345, Inset = 28, LabelHeight = 14;
-        yield return Text(left, 18, title, bold: true);
-        yield return Text(left + AxisLeft + (AxisWidth / 2), Bottom + 42, "Topics of 8 partitions", anchor: "middle");
-        if (figures.Length == 0)
-        {
-            yield break;
-        }
-
-        var highest = figures.SelectMany(GetSeries).Max(series => series.Samples.Max) / divisor;
-        var step = GetTickStep(highest);
-        var ticks = (int)Math.Ceiling(highest / step);
-        double GetY(double value) => Bottom - ((Bottom - Top) * value / divisor / (ticks * step));
-        for (var tick = 0; tick <= ticks; tick++)
-        {
-            var y = GetY(tick * step * divisor);
-            yield return Line(left + AxisLeft, y, left + AxisLeft + AxisWidth, y, Ink, width: tick == 0 ? 1 : 0.25);
-            yield return Text(left + AxisLeft - 6, y + 4, Metric.FormatNumber(tick * step), size: 12, anchor: "end");
-        }
-
-        // The horizontal axis is logarithmic.
-        var counts = Array.ConvertAll(figures, figure => ((SpreadWorkload)figure.Workload).Topics.Topics);
-        var span = Math.Max(1, Math.Log2((double)counts[^1] / counts[0]));
-        double GetX(int index) =>
-            left + AxisLeft + Inset + ((AxisWidth - (2 * Inset)) * Math.Log2((double)counts[index] / counts[0]) / span);
-        foreach (var (index, figure) in figures.Index())
-        {
-            var (x, series) = (GetX(index), GetSeries(figure));
-            yield return Text(x, Bottom + 22, $"{counts[index]:N0}", size: 12, anchor: "middle");
-            foreach (var (number, (samples, color)) in series.Index())
-            {
-                var y = GetY(samples.Median);
-                if (index > 0 && GetSeries(figures[index - 1]).ElementAtOrDefault(number).Samples is { } previous)
-                {
-                    yield return Line(GetX(index - 1), GetY(previous.Median), x, y, color, width: 2.5);
-                }
-
-                yield return Line(x, GetY(samples.Min), x, GetY(samples.Max), color, width: 1);
-                yield return $"""<circle cx="{x:0.#}" cy="{y:0.#}" r="4" fill="{color}"/>""";
-
-                // Only the last points have labels, which would collide elsewhere. The upper label makes way for the lower one.
-                if (index == figures.Length - 1)
-                {
-                    var lowestY = series.Max(other => GetY(other.Samples.Median));
-                    var labelY = y < lowestY ? Math.Min(y, lowestY - LabelHeight) : y;
-                    yield return Text(x + 8, labelY, Metric.FormatNumber(samples.Median / divisor), color, size: 12, bold: true);
-                }
-            }
-        }
-    }
-
-    // Returns 1, 2 or 5 times a power of ten, so that at most six steps reach the value.
-    private static double GetTickStep(double highest)
-    {
-        var power = Math.Pow(10, Math.Floor(Math.Log10(highest / 6)));
-        return power * Array.Find([1, 2, 5, 10], factor => highest / (power * factor) <= 6);
     }
 
     private static (Samples Samples, string Color)[] GetSeries(Figure figure) =>

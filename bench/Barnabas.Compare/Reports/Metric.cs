@@ -16,12 +16,14 @@ internal sealed record Metric(string Key, string Title, string Unit, bool IsHigh
     public static readonly Metric Cached = new("cached_percent", "Share left in the page cache", "%");
     public static readonly Metric Start = new("start_ms", "Time to the first response", " ms");
     public static readonly Metric Memory = new("resident_mib", "Resident memory", " MiB");
+    public static readonly Metric PrivateMemory = new("private_mib", "Private memory", " MiB");
     public static readonly Metric Creation = new("partitions_per_s", "Partitions created per second", "", IsHigherBetter: true);
     public static readonly Metric Stop = new("stop_s", "Clean shutdown", " s");
     public static readonly Metric Restart = new("restart_s", "Restart until all are served", " s");
 
     /// <summary>All metrics, in the order in which tables list them.</summary>
-    public static readonly Metric[] All = [Cpu, Rate, P50, P99, DisturbedP99, Slowdown, Cached, Start, Creation, Memory, Stop, Restart];
+    public static readonly Metric[] All =
+        [Cpu, Rate, P50, P99, DisturbedP99, Slowdown, Cached, Start, Creation, Memory, PrivateMemory, Stop, Restart];
 
     /// <summary>Formats a number with three significant digits, and at most two decimals.</summary>
     public static string FormatNumber(double value)

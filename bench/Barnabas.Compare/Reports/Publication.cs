@@ -20,17 +20,12 @@ internal sealed partial class Publication(string root)
     private static readonly string[] Sweep =
         [.. Catalog.All.Select(workload => workload.Name).Where(name => name.StartsWith("topics-", StringComparison.Ordinal))];
 
+    // The other workloads use a load generator, whose ratios an ordinary client does not reach.
     private static readonly (string Label, string Workload, Metric Metric)[] Headlines =
     [
         ("Time from start to the first response", "start", Metric.Start),
         ("Resident memory when idle", "start", Metric.Memory),
-        ("Broker CPU time per GB produced, 100-byte records", "small", Metric.Cpu),
-        ("Broker CPU time per GB produced, 1 kB records, idempotent", "idempotent", Metric.Cpu),
-        ("Broker CPU time per GB produced to 256 topics", "topics-256", Metric.Cpu),
-        ("Broker CPU time per GB consumed, one consumer", "read", Metric.Cpu),
-        ("End-to-end latency at 10,000 records per second, p99", "steady", Metric.P99),
-        ("Records per second, acknowledged after fsync", "fsync", Metric.Rate),
-        ("Share of a backlog that one read leaves in the page cache", "cold", Metric.Cached),
+        ("Private memory when idle", "start", Metric.PrivateMemory),
     ];
 
     private string ResultsPath => Path.Combine(root, ResultsFile);
@@ -71,11 +66,10 @@ internal sealed partial class Publication(string root)
         .. Pages.Select(page => (page, Block().Replace(
             Read(page), block => $"{block.Groups["begin"]}{RenderBlock(block.Groups["name"].Value, results)}\n{block.Groups["end"]}"))),
         ($"{ChartFolder}/cpu.svg", Charts.DrawBars(
-            "Broker CPU time per GB (lower is better)", Figure.Select(results, [.. Producing, .. Consuming, .. Streaming], Metric.Cpu))),
+            "Broker CPU time per GB, generated load (lower is better)",
+            Figure.Select(results, [.. Producing, .. Consuming, .. Streaming], Metric.Cpu))),
         ($"{ChartFolder}/throughput.svg", Charts.DrawBars(
-            "Records per second (higher is better)", Figure.Select(results, [.. Producing, "fsync", .. Consuming, "cold"], Metric.Rate))),
-        ($"{ChartFolder}/topics.svg",
-            Charts.DrawSweep(Figure.Select(results, Sweep, Metric.Rate), Figure.Select(results, Sweep, Metric.Cpu))),
+            "Records per second, generated load (higher is better)", Figure.Select(results, [.. Producing, .. Consuming], Metric.Rate))),
     ];
 
     private static string RenderBlock(string name, Results results) => name switch

@@ -15,9 +15,10 @@ internal sealed class StartWorkload(string name, string title) : Workload(name, 
         var startMs = broker.Start().TotalMilliseconds;
         Thread.Sleep((int)contender.Scaled(IdleMs));
         var memoryMiB = broker.ResidentMiB();
+        var privateMiB = broker.PrivateMiB();
         broker.Stop();
         Directory.Delete(broker.Data, recursive: true);
-        return [(Metric.Start, startMs), (Metric.Memory, memoryMiB)];
+        return [(Metric.Start, startMs), (Metric.Memory, memoryMiB), (Metric.PrivateMemory, privateMiB)];
     }
 }
 

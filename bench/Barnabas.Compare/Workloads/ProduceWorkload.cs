@@ -35,8 +35,6 @@ internal sealed class SpreadWorkload(string name, string title, BrokerSetup setu
     private readonly ProduceShape _shape =
         new(ValueBytes: 100, RecordsPerRequest / topics.Partitions, topics.Partitions) { Producers = 2, InFlight = 1 };
 
-    public TopicSet Topics => topics;
-
     /// <inheritdoc/>
     public override long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(Bytes * scale * 15) + (topics.Partitions * 32_000L);
 

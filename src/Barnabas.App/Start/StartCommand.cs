@@ -70,7 +70,6 @@ internal static class StartCommand
     {
         StartupBanner.Show(config, broker, ProcessAge.GetMs(), log);
         ServiceManager.NotifyReady(log);
-        StartupPages.Release();
         var first = await Task.WhenAny(stopRequested, broker.Failed).ConfigureAwait(false);
         if (first == broker.Failed)
         {

@@ -39,19 +39,21 @@ public sealed class CompareTests : IDisposable
             Path.Combine(checkout, "bench/results.json"), """{"workloads": {"small": {"machine": "Old", "scale": 1, "rounds": {}}}}""");
         File.WriteAllText(_folder.At("part.json"), """
             {"workloads": {"read": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
-              "barnabas": {"cpu_s_per_gb": [9, 1234.5, 7]}, "kafka": {"cpu_s_per_gb": [27]}, "baseline": {"cpu_s_per_gb": [1]}}}}}
+              "barnabas": {"cpu_s_per_gb": [9, 1234.5, 7]}, "kafka": {"cpu_s_per_gb": [27]}, "baseline": {"cpu_s_per_gb": [1]}}},
+              "start": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
+                "barnabas": {"start_ms": [9]}, "kafka": {"start_ms": [27]}}}}}
             """.ReplaceLineEndings("\r\n"), System.Text.Encoding.UTF8);
         Run("--checkout", checkout, "--from", _folder.At("part.json"), "--publish").Succeeded();
 
         var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
-        Assert.Contains("one consumer | 9 s | 27 s |", File.ReadAllText(readme));
+        Assert.Contains("first response | 9 ms | 27 ms |", File.ReadAllText(readme));
         Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md")));
         var chart = XDocument.Load(Path.Combine(checkout, "docs/reference/charts/cpu.svg"));
         Assert.Contains(chart.Descendants(), text => text.Value == "27 s");
         Assert.Contains("\"small\"", stored);
         Assert.DoesNotContain("baseline", stored);
 
-        File.WriteAllText(readme, File.ReadAllText(readme).Replace("| 9 s |", "| 1 s |"));
+        File.WriteAllText(readme, File.ReadAllText(readme).Replace("| 9 ms |", "| 1 ms |"));
         var check = Run("--checkout", checkout, "--check");
         Assert.Equal(1, check.ExitCode);
         Assert.StartsWith("compare: README.md differs from bench/results.json", check.Errors);
