@@ -45,10 +45,8 @@ if [[ ${2:-} == --profile-guided && $platform == linux-x64 ]]; then
 fi
 publish -o "$folder"
 
-cp LICENSE packaging/server.properties "$folder"
-packages=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: *//')
-notices=("$packages/$runtime"/*/THIRD-PARTY-NOTICES.TXT)
-cat packaging/third-party-notices.txt "${notices[-1]}" >"$folder/THIRD-PARTY-NOTICES.txt"
+cp LICENSE NOTICE packaging/server.properties "$folder"
+packaging/notices.sh "$runtime" "microsoft.aspnetcore.app.runtime.$platform" >"$folder/THIRD-PARTY-NOTICES.txt"
 if [[ $platform == linux-x64 || $platform == linux-arm64 ]]; then
   cp packaging/barnabas.service packaging/Dockerfile "$folder"
   cp -r packaging/container "$folder"

@@ -12,7 +12,8 @@ pack() {
 # A tool package includes everything in its publish directory, so remove stale files.
 rm -rf $packages/*.nupkg $packages/*.snupkg src/Barnabas.App/bin/Release/net10.0/publish src/Barnabas.App/bin/Release/net10.0/*/publish
 mkdir -p artifacts/notices
-cat packaging/third-party-notices.txt "$(dirname "$(readlink -f "$(command -v dotnet)")")/ThirdPartyNotices.txt" >artifacts/notices/THIRD-PARTY-NOTICES.txt
+notices=artifacts/notices/THIRD-PARTY-NOTICES.txt
+packaging/notices.sh >$notices
 
 for library in Client Extensions.Hosting Embedded; do
   pack "packaging/Barnabas.$library"
@@ -20,6 +21,8 @@ done
 
 # Users install one package that only refers to the platform packages: a native executable and a managed fallback.
 if [[ $(uname -sm) == 'Linux x86_64' ]] && linker=$(command -v gcc || command -v clang); then
+  dotnet restore src/Barnabas.App -r linux-x64 -p:Native=true -v q --nologo >&2
+  packaging/notices.sh microsoft.netcore.app.runtime.nativeaot.linux-x64 microsoft.aspnetcore.app.runtime.linux-x64 >$notices
   pack src/Barnabas.App -p:Native=true
   pack src/Barnabas.App -r linux-x64 -p:Native=true -p:CppCompilerAndLinker="$(basename "$linker")"
   pack src/Barnabas.App -r linux-musl-x64 -p:SelfContained=false -p:UseAppHost=false

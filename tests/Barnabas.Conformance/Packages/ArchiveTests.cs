@@ -41,6 +41,17 @@ public sealed class ArchiveTests : IDisposable
         Assert.True(Directory.Exists(runner.At("/var/lib/barnabas/data/greetings-0")));
     }
 
+    [BrokerFact(Need.Linux)]
+    public void Archive_credits_what_it_contains()
+    {
+        var unpacked = Archives.Unpack("linux-x64", _folder.Path);
+        Assert.Contains("Apache Kafka", File.ReadAllText(Path.Join(unpacked, "NOTICE")));
+        var notices = File.ReadAllText(Path.Join(unpacked, "THIRD-PARTY-NOTICES.txt"));
+        Assert.All(
+            ["Zstandard, of which", "LZ4, of which", ".NET Runtime uses third-party", "ASP.NET Core uses third-party"],
+            text => Assert.Contains(text, notices));
+    }
+
     [BrokerFact(Need.Linux, Need.Kcat, Need.Arm64)]
     public void Arm64_archive_runs_in_an_emulator() =>
         AssertRoundTrip(Archives.Unpack("linux-arm64", _folder.Path), "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu");

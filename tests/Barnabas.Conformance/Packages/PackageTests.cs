@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Barnabas.Broker;
@@ -12,6 +13,18 @@ namespace Barnabas.Conformance.Packages;
 [Trait("Category", "Slow")]
 public sealed class PackageTests(PackedPackages packages) : IClassFixture<PackedPackages>
 {
+    [Fact]
+    public void Every_package_has_the_notice()
+    {
+        var paths = Directory.GetFiles(Checkout.At("artifacts/packages"), "*.nupkg");
+        Assert.NotEmpty(paths);
+        Assert.All(paths, path =>
+        {
+            using var package = ZipFile.OpenRead(path);
+            Assert.NotNull(package.GetEntry("NOTICE"));
+        });
+    }
+
     [Fact]
     public void Embedded_package_readme_test_passes()
     {
