@@ -29,7 +29,7 @@ esac
 
 echo "package: building $name" >&2
 trap 'rm -rf "${folder%/*}"' EXIT
-rm -rf "${folder%/*}" "$archive"
+rm -rf "${folder%/*}" artifacts/packages/barnabas-*-"$platform".tar.gz
 mkdir -p "$folder"
 publish() {
   dotnet publish src/Barnabas.App -c Release -r "$platform" "${options[@]}" "$@" -v q --nologo -clp:ErrorsOnly >&2 ||

@@ -38,7 +38,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
                 <Nullable>enable</Nullable>
               </PropertyGroup>
               <ItemGroup>
-                <PackageReference Include="Barnabas.Embedded" Version="0.1.0" />
+                <PackageReference Include="Barnabas.Embedded" Version="0.2.0" />
                 {string.Concat(from id in (string[])["Confluent.Kafka", "Microsoft.NET.Test.Sdk", "xunit", "xunit.runner.visualstudio"]
                                select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />")}
               </ItemGroup>
@@ -120,7 +120,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
                 <Nullable>enable</Nullable>
               </PropertyGroup>
               <ItemGroup>
-                <PackageReference Include="{package}" Version="0.1.0" />
+                <PackageReference Include="{package}" Version="0.2.0" />
                 {string.Concat(from id in otherPackages select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />")}
               </ItemGroup>
             </Project>
