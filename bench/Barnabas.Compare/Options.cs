@@ -21,7 +21,7 @@ internal sealed class Options
           --scale FACTOR      multiplies the amount of data and the duration of each run (default: 1)
           --warm-up SECONDS   how long Kafka runs each workload before it is measured; a new JVM first gets three times that
                               (default: 4)
-          --program FILE      the Barnabas executable (default: the one that ./barnabas builds)
+          --program FILE      the Barnabas executable (default: the native one, which ./barnabas builds)
           --baseline FILE     also run this Barnabas executable, such as an older version
           --no-kafka          omit Kafka
           --data DIRECTORY    where the brokers store their data during the run (default: artifacts)

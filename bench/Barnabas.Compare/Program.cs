@@ -61,7 +61,7 @@ static (Results Results, int ExitCode) Measure(Options options)
 
     if (options.Program is null)
     {
-        Run(Path.Combine(BrokerProgram.RepositoryRoot, "barnabas"), "version", showsErrors: true);
+        Run(Path.Combine(BrokerProgram.RepositoryRoot, "bench/build"), "", showsErrors: true);
     }
 
     using var comparison = new Comparison(options);

@@ -11,6 +11,8 @@ namespace Barnabas.Tests.App;
 /// </summary>
 public sealed class ScriptTests : IDisposable
 {
+    private const string NativeHint = "run: BARNABAS_BUILD=native ./barnabas version";
+
     private readonly TempFolder _folder = new();
 
     public ScriptTests()
@@ -18,8 +20,8 @@ public sealed class ScriptTests : IDisposable
         Directory.CreateDirectory(GetPath("checkout/src"));
         Directory.CreateDirectory(GetPath("checkout/bench"));
         Directory.CreateDirectory(GetPath("bin"));
-        foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators", "global.json",
-            "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
+        foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators", "bench/build",
+            "global.json", "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
         {
             File.Copy(Checkout.At(name), GetPath($"checkout/{name}"));
         }
@@ -44,7 +46,7 @@ public sealed class ScriptTests : IDisposable
     public void Launcher_reports_builds_and_is_silent_when_up_to_date()
     {
         var first = Run("checkout/barnabas", "version");
-        Assert.Contains("building for the first time; this takes 4 to 6 minutes", first);
+        Assert.Contains("building for the first time; this takes 1 to 2 minutes", first);
         Assert.Contains("built in ", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
@@ -66,7 +68,7 @@ public sealed class ScriptTests : IDisposable
             kill -INT 0
             """);
         WriteScript("bin/interrupt", """
-            setsid env --default-signal=INT checkout/barnabas version 2>"$CALLS.stderr" &
+            setsid env --default-signal=INT BARNABAS_BUILD=native checkout/barnabas version 2>"$CALLS.stderr" &
             wait $!
             echo "exit code $?"
             if kill -0 -$! 2>/dev/null; then echo 'the process group still exists'; fi
@@ -100,6 +102,14 @@ public sealed class ScriptTests : IDisposable
         Assert.False(Directory.Exists(GetPath("bin/artifacts")));
     }
 
+    [PeerFact(Need.Linux)]
+    public void Benchmark_replaces_the_managed_program()
+    {
+        Build("");
+        Run("checkout/bench/coordinators");
+        Assert.Contains("Native", ReadCalls()[1]);
+    }
+
     [PeerTheory(Need.Linux)]
     [InlineData("Linux", "x86_64", "ldd (GNU libc) 2.36", "linux-x64")]
     [InlineData("Linux", "x86_64", "musl libc (x86_64)", "linux-musl-x64")]
@@ -109,33 +119,51 @@ public sealed class ScriptTests : IDisposable
     {
         WriteScript("bin/uname", $"if [ \"$1\" = -s ]; then echo {system}; else echo {machine}; fi");
         WriteScript("bin/ldd", $"echo '{library}' >&2; exit 1");
-        Run("checkout/barnabas", "version");
+        Build("native");
         Assert.Contains($"-r {platform} -p:Native=true", Assert.Single(ReadCalls()));
     }
 
     [PeerFact(Need.Linux)]
     public void Launcher_falls_back_to_one_managed_build_when_native_build_fails()
     {
+        Build("native");
+        MakeStale();
         File.WriteAllText(GetPath("calls.no-native"), "");
         var first = Run("checkout/barnabas", "version");
         Assert.Contains("using a managed build because the Native AOT compiler failed", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
-        Assert.Equal(2, ReadCalls().Length);
-        Assert.Contains("cannot build a native executable", Run([new("BARNABAS_BUILD", "native")], "checkout/barnabas", "version"));
+        Assert.Equal(3, ReadCalls().Length);
+        Assert.Contains("cannot build a native executable", Build("native"));
     }
 
     [PeerFact(Need.Linux)]
-    public void Managed_build_is_used_on_request_until_a_native_build_exists()
+    public void Launcher_builds_the_managed_program_and_names_the_native_one_once()
     {
-        Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
-        Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
-        Assert.DoesNotContain("Native", Assert.Single(ReadCalls()));
-        Run("checkout/barnabas", "version");
-        Assert.Contains("Native", ReadCalls()[1]);
-        Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
-        Assert.Equal(2, ReadCalls().Length);
+        Assert.Contains(NativeHint, Build(""));
+        MakeStale();
+        Assert.DoesNotContain(NativeHint, Build(""));
+        Assert.Equal([false, false], ReadCalls().Select(call => call.Contains("Native", StringComparison.Ordinal)));
     }
+
+    [PeerFact(Need.Linux)]
+    public void Launcher_keeps_building_the_native_program_until_a_managed_build_is_requested()
+    {
+        Build("");
+        Assert.Contains("building the native program", Build("native"));
+        Assert.Equal("\"ready\": version\n", Build("managed"));
+        foreach (var kind in (string[])["", "managed", ""])
+        {
+            MakeStale();
+            Build(kind);
+        }
+
+        Assert.Equal([false, true, true, false, false], ReadCalls().Select(call => call.Contains("Native", StringComparison.Ordinal)));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Unknown_kind_of_build_is_rejected() =>
+        Assert.Equal("barnabas: BARNABAS_BUILD is 'nativ'; set it to native or managed, or unset it\n", Build("nativ"));
 
     [PeerFact(Need.Linux)]
     public void Filter_that_matches_no_test_is_reported()
@@ -205,6 +233,10 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("true", process.StandardOutput.ReadToEnd().Trim());
         Assert.True(process.WaitForExit(Polling.Limit));
     }
+
+    private string Build(string kind) => Run([new("BARNABAS_BUILD", kind)], "checkout/barnabas", "version");
+
+    private void MakeStale() => File.SetLastWriteTimeUtc(GetPath("checkout/artifacts/barnabas/barnabas"), DateTime.UnixEpoch);
 
     private string GetPath(string path) => _folder.At(path);
 
