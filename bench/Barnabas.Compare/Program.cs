@@ -61,7 +61,7 @@ static (Results Results, int ExitCode) Measure(Options options)
 
     if (options.Program is null)
     {
-        Run(Path.Combine(BrokerProgram.RepositoryRoot, "bench/build"), "", showsErrors: true);
+        Run(Path.Combine(BrokerProgram.RepositoryRoot, "bench/build"), [], showsErrors: true);
     }
 
     using var comparison = new Comparison(options);
@@ -82,7 +82,7 @@ static void RequireKafka()
 {
     try
     {
-        Run(BrokerProgram.Kafka().Server[0], "-version", showsErrors: false);
+        Run(BrokerProgram.Kafka().Server[0], ["-version"], showsErrors: false);
     }
     catch (InvalidOperationException error)
     {
@@ -94,13 +94,13 @@ static void RequireKafka()
     }
 }
 
-static void Run(string program, string argument, bool showsErrors)
+static void Run(string program, string[] arguments, bool showsErrors)
 {
-    var start = new ProcessStartInfo(program, [argument]) { RedirectStandardOutput = true, RedirectStandardError = !showsErrors };
+    var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = !showsErrors };
     using var process = Process.Start(start)!;
     process.WaitForExit();
     if (process.ExitCode != 0)
     {
-        throw new InvalidOperationException($"'{program} {argument}' failed");
+        throw new InvalidOperationException($"'{program}' failed");
     }
 }

@@ -48,7 +48,7 @@ public sealed class ArchiveTests : IDisposable
         Assert.Contains("Apache Kafka", File.ReadAllText(Path.Join(unpacked, "NOTICE")));
         var notices = File.ReadAllText(Path.Join(unpacked, "THIRD-PARTY-NOTICES.txt"));
         Assert.All(
-            ["Zstandard, of which", "LZ4, of which", ".NET Runtime uses third-party", "ASP.NET Core uses third-party"],
+            ["Zstandard, of which", "LZ4, of which", ".NET Runtime uses third-party", "notices of microsoft.aspnetcore"],
             text => Assert.Contains(text, notices));
     }
 
