@@ -90,9 +90,15 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                     + "on.");
                 Truncate(state, endOffset);
             }
-            else if (!isOwnEpoch || state.Exceeds(validEnd))
+            else if (!isOwnEpoch)
             {
                 Read(term, summary, partition.LeaderEpoch, state.StartOffset);
+            }
+            else if (state.Exceeds(validEnd))
+            {
+                // Only a new summary shows whether an administrator or a deposed leader has changed the state.
+                Send(ShareStateRequest.ReadSummary(partition.Key), current =>
+                    Read(term, current, epoch, current.LeaderEpoch == 0 ? current.StartOffset : -1));
             }
             else
             {

@@ -152,6 +152,26 @@ public sealed class ShareLoadingTests
         Assert.Equal("4-19#1", share.Fetch("a").Result);
     }
 
+    [Fact]
+    public void First_write_of_a_deposed_leader_during_a_load_is_not_taken_for_the_offset_of_an_administrator()
+    {
+        using var share = new ShareFixture();
+        share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 1, startOffset: 4));
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var deposedEpoch = share.Topic.State.LeaderEpoch;
+        share.ChangeLeader(share.Topic, isLeader: true);
+        share.Append(16);
+        var fetch = StartLoad(share, completedRequests: 2);
+        share.Call(ShareStateRequest.Read(share.Key, deposedEpoch));
+        var write = new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+        {
+            StateEpoch = 1, LeaderEpoch = deposedEpoch, StartOffset = 11,
+        };
+        Assert.Equal(ErrorCode.None, share.Call(write).Error);
+        share.Resume();
+        Assert.Equal("4-19#1", fetch.Result);
+    }
+
     [Theory]
     [InlineData(false), InlineData(true)]
     public void Failed_initialization_is_repeated_unless_a_successor_has_loaded_the_state(bool hasSuccessor)
