@@ -37,6 +37,29 @@ internal static class PatternGenerator
 
     public static string Create(Random random) => (random.Next(4) == 0 ? "(?i)" : "") + Create(random, depth: 2);
 
+    /// <summary>Lists complete and incomplete repetition counts around every limit.</summary>
+    public static IEnumerable<string> ListCounts()
+    {
+        string[] bounds = ["", " 1", .. "0 1 2 3 00 01 -1 +1 x \u0663 1000 1001 01001 4294967297 99999999999999999999".Split(' ')];
+        return bounds.Concat(bounds.SelectMany(min => bounds.Select(max => $"{min},{max}")))
+            .SelectMany(count => new[] { $"a{{{count}}}", $"a{{{count}", $"{{{count}}}", $"a*{{{count}}}", $"a{{{count},}}" });
+    }
+
+    /// <summary>Lists character escapes. Ranges reveal the values of the characters that no topic name contains.</summary>
+    public static IEnumerable<string> ListEscapes()
+    {
+        string[] escapes =
+        [
+            .. Enumerable.Range(' ', 95).Select(code => $"{(char)code}"),
+            .. "é \U0001F600 00 08 18 60 608 0601 1411 400 777 x4B x4b x611 x6g xg x\u0663\u0663 x{ x{61 x{g} x{+61}".Split(' '),
+            .. "x{0} x{0000000000061} x{D800} x{10FFFF} x{110000} x{100000061}".Split(' '), "x{ 61}", "",
+        ];
+        int[] codes = [0, 7, 9, 10, 11, 12, 13, 0xE9, 0x100, 0x1FF, 0x1F600];
+        return escapes.SelectMany(escape => codes
+            .SelectMany(code => new[] { $@"[\{escape}-\x{{{code:X}}}]", $@"[\x{{{code:X}}}-\{escape}]" })
+            .Concat([$@"\{escape}", $@"[\{escape}]"]));
+    }
+
     private static string Create(Random random, int depth) => string.Concat(Enumerable.Range(0, 1 + random.Next(3)).Select(_ =>
         random.Next(depth > 0 ? 12 : 10) switch
         {

@@ -125,7 +125,8 @@ public sealed class TopicPatternTests
     {
         using var folder = new TempFolder();
         var random = new Random(1);
-        string[] patterns = [.. Enumerable.Range(0, 20_000).Select(_ => PatternGenerator.Create(random)).Distinct()];
+        var generated = Enumerable.Range(0, 20_000).Select(_ => PatternGenerator.Create(random));
+        string[] patterns = [.. generated.Concat(PatternGenerator.ListCounts()).Concat(PatternGenerator.ListEscapes()).Distinct()];
         File.WriteAllLines(folder.At("patterns"), patterns);
         using var java = Programs.Start("java",
         [

@@ -15,6 +15,9 @@ internal sealed record FoundRecord(long Offset, string? Key, string? Value, long
 /// <summary>A log with the compact policy, with helpers to fill, clean and read it.</summary>
 internal sealed class CompactedLog : IDisposable
 {
+    /// <summary>Stands for a null key in the text of a record.</summary>
+    public const string NoKey = "<null>";
+
     public static readonly CleaningMemory Small = new(1 << 20, 0.9, 4096);
 
     public CompactedLog(IDisk? disk = null, LogConfig? config = null) => Fixture = new LogFixture
@@ -50,7 +53,8 @@ internal sealed class CompactedLog : IDisposable
         foreach (var record in records)
         {
             var parts = record.Split('=', 2);
-            builder.Append(timestampMs + builder.Count, Bytes(parts[0]), parts.Length > 1 ? Bytes(parts[1]) : null);
+            var key = parts[0] == NoKey ? null : Bytes(parts[0]);
+            builder.Append(timestampMs + builder.Count, key, parts.Length > 1 ? Bytes(parts[1]) : null);
         }
 
         builder.End();

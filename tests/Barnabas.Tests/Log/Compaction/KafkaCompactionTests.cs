@@ -148,6 +148,9 @@ public sealed class KafkaCompactionTests : IDisposable
                     .Select(r => $"  {r.Offset} {r.TimestampMs} {r.Key} {r.Value ?? "null"}"));
                 bytes = bytes[(int)header.SizeBytes..];
             }
+
+            var index = Path.ChangeExtension(file, "txnindex");
+            lines.Add($"aborted {Convert.ToHexString(File.Exists(index) ? File.ReadAllBytes(index) : [])}");
         }
 
         return lines;
@@ -169,7 +172,13 @@ public sealed class KafkaCompactionTests : IDisposable
     /// <summary>Generates batches with mixed producers, codecs and keys. Every transaction in the result is completed.</summary>
     private List<byte[][]> History(int count)
     {
-        var history = new List<byte[][]>();
+        // Random choices produce neither records without a key nor transactions without records.
+        List<byte[][]> history =
+        [
+            [CompactedLog.Batch(new BatchOptions(), NowMs, $"{CompactedLog.NoKey}=1", "=empty key", CompactedLog.NoKey)],
+            [LogFixture.Marker(3001, 0, isAbort: true, timestampMs: NowMs)],
+            [LogFixture.Marker(3002, 0, isAbort: false, timestampMs: NowMs)],
+        ];
         for (var i = 0; i < count; i++)
         {
             var producer = new long[] { -1, -1, 1001, 1002, 2001, 2002, 2003 }[_random.Next(7)];
