@@ -76,19 +76,24 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                 ? FindSuccessorStart(term, storedEpoch)
                 : partition.Replica.View.LogEndOffset;
             _needsPlaceholder = !isFromLeader && partition.LeaderEpoch == 0 && state.StartOffset > 0;
-            if (state.Exceeds(endOffset))
+            if (state.Exceeds(endOffset) && isOwnEpoch && endOffset < term.StartOffset)
             {
-                // Clients repeat a failed load immediately, and each attempt would log the warning.
-                if (!VerifySession())
+                // A leader between the stored epoch and this one may have written since the summary, and more of its records are valid.
+                Send(ShareStateRequest.ReadSummary(partition.Key), current =>
                 {
-                    return;
-                }
-
-                group.Shard.Dependencies.Report(
-                    $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. "
-                    + "The log has lost records, or the start offset was set too high. The group receives the records from that offset "
-                    + "on.");
-                Truncate(state, endOffset);
+                    if (current.LeaderEpoch > storedEpoch && current.LeaderEpoch < term.FirstEpoch)
+                    {
+                        Read(term, current, epoch);
+                    }
+                    else
+                    {
+                        ReportAndTruncate(state, endOffset);
+                    }
+                });
+            }
+            else if (state.Exceeds(endOffset))
+            {
+                ReportAndTruncate(state, endOffset);
             }
             else if (!isOwnEpoch)
             {
@@ -123,6 +128,20 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         }
 
         return term.StartOffset;
+    }
+
+    private void ReportAndTruncate(ShareStateResult state, long endOffset)
+    {
+        // Clients repeat a failed load immediately, and each attempt would log the warning.
+        if (!VerifySession())
+        {
+            return;
+        }
+
+        group.Shard.Dependencies.Report(
+            $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. "
+            + "The log has lost records, or the start offset was set too high. The group receives the records from that offset on.");
+        Truncate(state, endOffset);
     }
 
     // A write can neither lower the start offset nor remove a range, so the state is initialized again.
