@@ -5,9 +5,10 @@ namespace Barnabas.Shared;
 /// </summary>
 public static class ApacheKafka
 {
-    private static readonly string? Version43 = Find("KAFKA_HOME", "4.3", "BARNABAS_KAFKA_CLASSPATH", "libs");
-    private static readonly string? Version44 = Find("KAFKA_4_4_HOME", "4.4", "BARNABAS_KAFKA_4_4_CLASSPATH", "libs-4.4.0", "libs");
-    private static readonly string? Streams = FindStreams();
+    private static readonly string? Version43 = Find("KAFKA_HOME", "4.3", "BARNABAS_KAFKA_CLASSPATH");
+
+    // The name avoids the prefix KAFKA_, because the brokers that tests start would read the variable as a configuration key.
+    private static readonly string? Version44 = Find("KAFKA44_HOME", "4.4", "BARNABAS_KAFKA_4_4_CLASSPATH");
 
     /// <summary>The class path of Kafka 4.3.</summary>
     public static string ClassPath => Needs.Require(Version43, Need.Kafka)!;
@@ -16,7 +17,7 @@ public static class ApacheKafka
     public static string ClassPath44 => Needs.Require(Version44, Need.Kafka44)!;
 
     /// <summary>The class path of Kafka 4.3 with Kafka Streams.</summary>
-    public static string StreamsClassPath => Needs.Require(Streams, Need.KafkaStreams)!;
+    public static string StreamsClassPath => Needs.Require(Version43, Need.KafkaStreams)!;
 
     /// <summary>The script that runs the broker or a tool of Kafka 4.3, given its name and arguments.</summary>
     public static string Launcher => GetLauncher("4.3");
@@ -28,7 +29,7 @@ public static class ApacheKafka
 
     internal static bool Has44 => Version44 is not null;
 
-    internal static bool HasStreams => Streams is not null;
+    internal static bool HasStreams => Version43 is not null && HasJar(Path.GetDirectoryName(Version43)!, "kafka-streams-4.3");
 
     /// <summary>
     /// Returns the launcher script, or skips the test if <paramref name="version"/> is not installed. The caller must pass the version to
@@ -37,24 +38,24 @@ public static class ApacheKafka
     public static string GetLauncher(string version) =>
         Needs.Require(Checkout.At("tests/kafka/run"), version.StartsWith("4.4", StringComparison.Ordinal) ? Need.Kafka44 : Need.Kafka);
 
-    // A download of Kafka includes Kafka Streams. The shared folder has it in a separate directory.
-    private static string? FindStreams() => Version43 is null ? null
-        : new[] { Path.GetDirectoryName(Version43)!, Path.Combine(SharedTools.Folder, "peers", "streams") }
-            .Where(folder => Directory.Exists(folder) && Directory.EnumerateFiles(folder, "kafka-streams-4.3.*.jar").Any())
-            .Select(folder => $"{Version43}{Path.PathSeparator}{Path.Combine(folder, "*")}").FirstOrDefault();
+    private static bool HasJar(string folder, string prefix) =>
+        Directory.Exists(folder) && Directory.EnumerateFiles(folder, $"{prefix}.*.jar").Any();
 
     // The tests compare exact responses, so an installation of any other Kafka version is ignored.
-    private static string? Find(string homeVariable, string version, string exportedAs, params string[] sharedFolders)
+    private static string? Find(string homeVariable, string version, string exportedAs)
     {
-        string[] folders = Environment.GetEnvironmentVariable(homeVariable) is { Length: > 0 } home
-            ? [Path.GetFullPath(Path.Combine(home, "libs"), Checkout.Root)]
-            : Array.ConvertAll(sharedFolders, name => Path.Combine(SharedTools.Folder, "peers", "kafka", name));
-        if (!Directory.Exists(folders[0]) || !Directory.EnumerateFiles(folders[0], $"kafka-clients-{version}.*.jar").Any())
+        if (Environment.GetEnvironmentVariable(homeVariable) is not { Length: > 0 } home)
         {
             return null;
         }
 
-        var classPath = string.Join(Path.PathSeparator, folders.Select(folder => Path.Combine(folder, "*")));
+        var folder = Path.GetFullPath(Path.Combine(home, "libs"), Checkout.Root);
+        if (!HasJar(folder, $"kafka-clients-{version}"))
+        {
+            return null;
+        }
+
+        var classPath = Path.Combine(folder, "*");
         Environment.SetEnvironmentVariable(exportedAs, classPath);
         return classPath;
     }

@@ -48,9 +48,12 @@ internal sealed class DebeziumWorker : IDisposable
     /// <summary>Returns the folder that has the jars of the MariaDB and PostgreSQL connectors, or null.</summary>
     public static string? FindJars()
     {
-        var folder = Environment.GetEnvironmentVariable("DEBEZIUM_HOME") is { Length: > 0 } home
-            ? Path.GetFullPath(home, Checkout.Root)
-            : Path.Join(SharedTools.Folder, "peers", "debezium");
+        if (Environment.GetEnvironmentVariable("DEBEZIUM_HOME") is not { Length: > 0 } home)
+        {
+            return null;
+        }
+
+        var folder = Path.GetFullPath(home, Checkout.Root);
         return Directory.Exists(folder) && Has("mariadb") && Has("postgres") ? folder : null;
 
         bool Has(string connector) => Directory.EnumerateFiles(folder, $"debezium-connector-{connector}-3.3.*.jar").Any();

@@ -42,8 +42,8 @@ public enum Need
     /// <summary>Kafka Streams 4.3 with RocksDB, and Apache Kafka 4.3.</summary>
     KafkaStreams,
 
-    /// <summary>The tools in <c>../shared/tools</c>, and Java.</summary>
-    Tools,
+    /// <summary>The load generator kbench, which embeds the Go client franz-go.</summary>
+    Kbench,
 
     /// <summary>The kcat command.</summary>
     Kcat,
@@ -170,7 +170,7 @@ public static class Needs
         Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
         Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
         Need.KafkaStreams => IsMet(Need.Kafka) && ApacheKafka.HasStreams,
-        Need.Tools => Directory.Exists(Path.Combine(SharedTools.Folder, "tools")) && IsOnPath("java"),
+        Need.Kbench => File.Exists(Kbench.Find()),
         Need.Kcat => IsOnPath("kcat"),
         Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
         Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
@@ -209,8 +209,8 @@ public static class Needs
         Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
         Need.Kafka or Need.KafkaStreams =>
             "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
-        Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
-        Need.Tools => "needs Java and the maintainers' load and wire tools in ../shared/tools, which are not published",
+        Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA44_HOME=DIRECTORY ./test",
+        Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test",
         Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
         Need.DpkgQuery => "runs on Debian and its derivatives only",
         Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",

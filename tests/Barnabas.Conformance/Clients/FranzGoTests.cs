@@ -10,7 +10,7 @@ public sealed class FranzGoTests(BrokerFixture fixture)
 {
     private const int Records = 50_000;
 
-    [BrokerTheory(Need.Tools, Apis = [Api.CreateTopics, Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerTheory(Need.Kbench, Apis = [Api.CreateTopics, Api.Produce, Api.Fetch, Api.ListOffsets])]
     [InlineData("none")]
     [InlineData("gzip")]
     [InlineData("snappy")]
@@ -27,5 +27,5 @@ public sealed class FranzGoTests(BrokerFixture fixture)
     }
 
     private static JsonElement Run(string[] arguments) =>
-        JsonDocument.Parse(Command.Run(SharedTools.At("kbench/kbench"), arguments).Succeeded().Text).RootElement;
+        JsonDocument.Parse(Command.Run(Kbench.Program, arguments).Succeeded().Text).RootElement;
 }

@@ -10,8 +10,6 @@ public sealed class ThreeNodesTests
 {
     private const int Rounds = 3, RecordsPerRound = 20_000, Keys = 100;
 
-    private static string Kbench => SharedTools.At("kbench/kbench");
-
     private static readonly Dictionary<string, string> ConfigOverrides = new()
     {
         ["offsets.topic.replication.factor"] = "3",
@@ -24,7 +22,7 @@ public sealed class ThreeNodesTests
 
     [ConfigKey("broker.session.timeout.ms")]
     [ConfigKey("broker.heartbeat.interval.ms")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node, Need.Tools, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node, Need.Kbench, Apis = [Api.CreateTopics])]
     public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         var nodes = BrokerProcess.StartQuorum(3, ConfigOverrides);
@@ -44,8 +42,8 @@ public sealed class ThreeNodesTests
 
             // kbench numbers its records only in latency mode. The records have no keys.
             using var goWriter = ChildProcess.Start(
-                Kbench, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50",
-                    "-seconds", "3600"]);
+                Kbench.Program, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8",
+                    "-rate", "50", "-seconds", "3600"]);
             Polling.Until(() => ReadGoRecords(nodes[0]).Count > 0);
             for (var round = 0; round < Rounds; round++)
             {
@@ -53,7 +51,7 @@ public sealed class ThreeNodesTests
                 Polling.Until(() => script.HasExited || script.Output.Length > before);
                 var (victim, survivor, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * RecordsPerRound);
                 using var goReader =
-                    ChildProcess.Start(Kbench, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
+                    ChildProcess.Start(Kbench.Program, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
                 var killing = Task.Run(victim.Kill);
                 writer.Write(RecordsPerRound);
                 killing.Wait();

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Transactions;
 [Trait("Category", "Slow")]
 public sealed class DecidedTransactionTests
 {
-    [BrokerTheory(Need.Program, Need.Tools, Need.Kafka, Need.ConfluentPython, Apis = [Api.EndTxn])]
+    [BrokerTheory(Need.Program, Need.Kafka, Need.ConfluentPython, Apis = [Api.EndTxn])]
     [InlineData("commit")]
     [InlineData("abort")]
     public void Transaction_decided_by_Kafka_is_completed_by_Barnabas(string outcome)
@@ -32,7 +32,7 @@ public sealed class DecidedTransactionTests
 
         writer.Kill();
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_decide.py");
-        string[] arguments = [script, SharedTools.At("wirelab"), writer.DataFolder, "decided", outcome];
+        string[] arguments = [script, WireLab.Folder, writer.DataFolder, "decided", outcome];
         Command.Run("/usr/bin/python3", arguments).Succeeded();
 
         using var reader = BrokerProcess.Start(BrokerKind.Barnabas, dataFolder: writer.DataFolder, controllerPort: writer.ControllerPort);

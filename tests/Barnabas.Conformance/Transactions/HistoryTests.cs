@@ -26,7 +26,7 @@ public sealed class HistoryTests
 
     private static readonly int Seed = int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), out var seed) ? seed : 2;
 
-    [BrokerFact(Need.Tools, Need.Kafka, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.DeleteRecords, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Kafka, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.DeleteRecords, Api.WriteTxnMarkers])]
     public void Both_brokers_return_the_same_results_at_every_offset()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -46,8 +46,7 @@ public sealed class HistoryTests
         var lines = new List<string>();
         for (var phase = 0; phase < Phases; phase++)
         {
-            var wirelab = SharedTools.At("wirelab");
-            string[] arguments = [script, wirelab, broker.Bootstrap, $"{Seed}", $"{phase}", $"{nowMs}"];
+            string[] arguments = [script, WireLab.Folder, broker.Bootstrap, $"{Seed}", $"{phase}", $"{nowMs}"];
             var output = Command.Run("/usr/bin/python3", arguments).Succeeded().Text;
             lines.AddRange(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
             if (phase == Phases - 1)

@@ -16,7 +16,7 @@ public sealed class OffsetTests
         ["offsets.topic.num.partitions"] = "1",
     };
 
-    [BrokerFact(Need.Program, Need.Tools, Need.Kafka, Apis = [Api.OffsetFetch, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Program, Need.Kafka, Apis = [Api.OffsetFetch, Api.WriteTxnMarkers])]
     public void Transactional_offsets_become_visible_on_commit()
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka, Settings);
@@ -41,7 +41,7 @@ public sealed class OffsetTests
     private static string Run(BrokerProcess broker, string phase)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_offsets.py");
-        string[] arguments = [script, SharedTools.At("wirelab"), broker.Bootstrap, phase];
+        string[] arguments = [script, WireLab.Folder, broker.Bootstrap, phase];
         return Command.Run("/usr/bin/python3", arguments).Succeeded().Text;
     }
 }

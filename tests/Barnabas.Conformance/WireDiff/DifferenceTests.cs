@@ -28,14 +28,14 @@ public sealed class DifferenceTests
         "DescribeDelegationToken", "UnregisterController",
     ];
 
-    [BrokerFact(Need.Tools, Need.Kafka, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
+    [BrokerFact(Need.Kafka, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
     public void Responses_differ_from_Kafka_only_as_documented()
     {
         using var folder = new TemporaryFolder();
         using var kafka = new WireBroker(BrokerKind.Kafka44);
         using var other = new WireBroker(Target.Kind);
         var harmless = folder.At("harmless.jsonl");
-        File.WriteAllLines(harmless, File.ReadLines(Path.Combine(WireBroker.WireLab, "requests", "harmless.jsonl")).Where(IsCompared));
+        File.WriteAllLines(harmless, File.ReadLines(WireLab.At("harmless.jsonl")).Where(IsCompared));
 
         var causes = ReadCauses();
         var unlisted = new Dictionary<string, List<int>>(); // Maps each difference to the versions in which it occurs.
@@ -43,7 +43,7 @@ public sealed class DifferenceTests
         string[] files = [harmless, .. names.Select(name => WireBroker.WireFile(name, folder))];
         foreach (var file in files)
         {
-            var result = WireBroker.Python(Path.Combine(WireBroker.WireLab, "wire-diff"), "--json", "--timeout", "15",
+            var result = WireBroker.Python(WireLab.At("wire-diff"), "--json", "--timeout", "15",
                 "--a", kafka.Broker.Bootstrap, "--b", other.Broker.Bootstrap, file);
             Assert.True(result.ExitCode is 0 or 1, result.Errors);
             Assert.True(file != harmless || result.Errors.StartsWith($"{HarmlessRequests} requests"), result.Errors);

@@ -45,7 +45,7 @@ internal sealed class WireBroker : IDisposable
     public List<JsonElement> SendRequests(string file)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/wire_answers.py");
-        var arguments = new[] { script, WireLab, Broker.Bootstrap, WireFile(file, folder) };
+        var arguments = new[] { script, WireLab.Folder, Broker.Bootstrap, WireFile(file, folder) };
         var lines = Python(arguments).Succeeded().Text;
         return [.. lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)];
     }
@@ -53,10 +53,7 @@ internal sealed class WireBroker : IDisposable
     /// <summary>Runs a script with the message schemas of Kafka 4.4, which has the newest versions that Barnabas serves.</summary>
     public static CommandResult Python(params string[] arguments) => Command.Run(
         "/usr/bin/env",
-        [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44.Split(Path.PathSeparator)[0])}", "/usr/bin/python3", .. arguments]);
-
-    /// <summary>The folder that contains wire-diff.</summary>
-    public static string WireLab => SharedTools.At("wirelab");
+        [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44)}", "/usr/bin/python3", .. arguments]);
 
     /// <summary>Returns the path of a file in wire/.</summary>
     public static string WireFile(string name) => Checkout.At($"tests/Barnabas.Conformance/wire/{name}");

@@ -14,6 +14,14 @@ public sealed class TextTests
     private static readonly Regex LocalPath =
         new($@"(?<![\w./~-])/({"wo" + "rk"}|{"ho" + "me"}|{"ro" + "ot"}|{"Us" + "ers"}|mnt(?!/shared/config))/\w");
 
+    // The pattern matches the folder in a path, and as a quoted segment from which code builds a path.
+    private static readonly Regex CiFolder =
+        new(@"(\.\.[/\\]+|(\.\.[""']|\.parent)\s*[,/]\s*[""'])shared\b|\bshared[""']?\s*[,/]\s*[""']?(peers|tools)\b");
+
+    [Fact]
+    public void Only_the_CI_script_names_the_folder_of_programs_outside_the_checkout() => Sources.AssertNone(
+        "Locate external programs through a variable, such as KAFKA_HOME:", Lines(CiFolder, file => file.Path != ".ci/run"));
+
     [Fact]
     public void No_file_marks_unfinished_work() =>
         Sources.AssertNone("Finish the work, or remove it and document the limitation:", Lines(Unfinished, file => file.Path != "LICENSE"));

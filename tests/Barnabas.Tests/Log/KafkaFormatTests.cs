@@ -47,12 +47,12 @@ public sealed class KafkaFormatTests : IDisposable
         AssertNoErrors(Kafka.Tool(0, null, "dump-log", "--files", indexes, "--verify-index-only"));
     }
 
-    [PeerFact(Need.Tools)]
+    [PeerFact(Need.Kafka)]
     public void Directory_dump_decodes_every_file()
     {
         Fill();
         _fixture.Log.Close();
-        var tool = SharedTools.At("wirelab/data-dir-dump");
+        var tool = WireLab.At("data-dir-dump");
         using var process = Programs.Start(
             new ProcessStartInfo(tool, [Path.GetDirectoryName(_fixture.Directory)!]) { RedirectStandardOutput = true })!;
         var output = process.StandardOutput.ReadToEnd();

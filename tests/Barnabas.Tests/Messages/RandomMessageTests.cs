@@ -49,7 +49,7 @@ public sealed class RandomMessageTests
         }
     }
 
-    [PeerFact(Need.Kafka, Need.Tools), Trait("Category", "Slow")]
+    [PeerFact(Need.Kafka, Need.Kafka44), Trait("Category", "Slow")]
     public void Kafka_classes_agree_on_random_messages()
     {
         var start = new ProcessStartInfo("java")
@@ -59,8 +59,7 @@ public sealed class RandomMessageTests
         start.ArgumentList.Add("-Xmx512m");
         start.ArgumentList.Add("-cp");
         start.ArgumentList.Add(ApacheKafka.ClassPath44);
-        start.ArgumentList.Add(SharedTools.At("wirelab/wirelab/java/Golden.java"));
-        start.ArgumentList.Add("check");
+        start.ArgumentList.Add(Checkout.At("tests/kafka/MessageOracle.java"));
         using var checker = Programs.Start(start);
         var output = checker.StandardOutput.ReadToEndAsync();
         var errors = checker.StandardError.ReadToEndAsync();
@@ -71,7 +70,7 @@ public sealed class RandomMessageTests
             for (var i = 0; i < PerVersion; i++, lines++)
             {
                 var bytes = Generate(name, version, generator, out _);
-                checker.StandardInput.Write($$"""{"schema":"{{name}}","version":{{version}},"form":"random",""");
+                checker.StandardInput.Write($$"""{"schema":"{{name}}","version":{{version}},""");
                 checker.StandardInput.WriteLine($"\"hex\":\"{Convert.ToHexStringLower(bytes)}\",\"json\":{Json(name, version, bytes)}}}");
             }
         }

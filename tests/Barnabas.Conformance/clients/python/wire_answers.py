@@ -34,6 +34,6 @@ broker = wire_diff.Broker(at, 15.0)
 with open(path, encoding="utf-8") as lines:
     text = lines.read().splitlines()
 for number, api, version, body, strict in wire_diff.requests(text):
-    answer = broker.ask(api, version, body, strict)
+    answer = broker.send(api, version, body, strict)
     print(codec.to_json({"line": number, "api": api, "version": version, "codes": sorted(set(codes(answer))),
                          "expect": json.loads(text[number - 1]).get("expect"), "answer": answer}))

@@ -1,0 +1,1 @@
+"""Encodes and decodes Kafka's wire protocol and disk formats."""
