@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Log;
 
 namespace Barnabas.Cluster.Partitions;
 
@@ -7,16 +8,16 @@ namespace Barnabas.Cluster.Partitions;
 /// later delivery. A retry of a stored batch succeeds although the topic's limits have changed, and a delayed attempt of a rejected batch
 /// fails although the limits were restored. A producer ID is not used again after a rejection. Owned by the partition's shard.
 /// </summary>
-internal sealed class FinalRejections(Replica replica)
+internal sealed class FinalRejections
 {
     private const int MaxRemembered = 64;
 
     private readonly Queue<long> _rejectedProducerIds = new();
 
     /// <summary>Returns false after rejecting the part.</summary>
-    public bool Admit(PartitionAppend part)
+    public bool Admit(PartitionAppend part, PartitionLog log)
     {
-        if (replica.Log.IsDuplicate(part.Header))
+        if (log.IsDuplicate(part.Header))
         {
             return true;
         }
@@ -27,7 +28,7 @@ internal sealed class FinalRejections(Replica replica)
             return false;
         }
 
-        var error = part.DeferredError != ErrorCode.None ? part.DeferredError : replica.Log.ValidateSize(part.Batch.Length, part.Origin);
+        var error = part.DeferredError != ErrorCode.None ? part.DeferredError : log.ValidateSize(part.Batch.Length, part.Origin);
         if (!error.IsFinalRejection())
         {
             return true;

@@ -377,7 +377,8 @@ public sealed class LocalReplicas
         var index = log.Partition.Partition;
         var partition = _image.Topics.Find(topicId)!.Partitions[index];
         var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
-        var replica = new Replica(directory.Shards.GetShard(topicId, index), topicId, log, highWatermark, _dependencies.NodeId, state);
+        var shard = directory.Shards.GetShard(topicId, index);
+        var replica = new Replica(shard, topicId, log, highWatermark, _dependencies.NodeId, state, replaced);
         Table.Add(replica);
         replica.Shard.Loop.Post(new ActionTask(replica.Begin));
         if (replaced is not null)

@@ -38,9 +38,10 @@ public sealed class Replica
 
     /// <summary>
     /// Takes ownership of an open, recovered log, starting from its checkpointed high watermark. Runs before the replica is visible to
-    /// other threads.
+    /// other threads. A move or a rewind passes the offline replica that this one replaces.
     /// </summary>
-    internal Replica(PartitionShard shard, Uuid topicId, PartitionLog log, long highWatermark, int nodeId, ReplicaState state)
+    internal Replica(
+        PartitionShard shard, Uuid topicId, PartitionLog log, long highWatermark, int nodeId, ReplicaState state, Replica? replaced = null)
     {
         Shard = shard;
         TopicId = topicId;
@@ -53,6 +54,14 @@ public sealed class Replica
         _nodeId = nodeId;
         _state = state;
         _log.Config = state.Config;
+        if (replaced is not null)
+        {
+            // The leader epoch continues, so nothing fences the requests that the replaced replica has sent or rejected.
+            Followers.Inherit(replaced.Followers);
+            _finalRejections = replaced._finalRejections;
+            _isHandingOver = replaced._isHandingOver;
+        }
+
         Term = state.IsLeader ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset) : LeaderTerm.None;
         StartEpoch(state);
         _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
@@ -252,7 +261,7 @@ public sealed class Replica
             return;
         }
 
-        if (part.NeedsFinalRejection && !(_finalRejections ??= new FinalRejections(this)).Admit(part))
+        if (part.NeedsFinalRejection && !(_finalRejections ??= new FinalRejections()).Admit(part, _log))
         {
             return;
         }

@@ -15,20 +15,27 @@ internal sealed class FollowerProgress(Replica replica)
     // again.
     private const long MaxSilenceUs = 1_000_000;
 
-    // Copy-on-write, so that any thread may read it.
+    // Copy-on-write, so that any thread may read them.
     private Follower[] _followers = [];
-    private readonly HashSet<int> _joining = [];
+    private JoiningFollower[] _joining = [];
     private ActionTimer? _waiting;
+
+    /// <summary>
+    /// Takes over the proposed followers of the offline replica that this one replaces, because the controller may have added them to the
+    /// ISR and could elect them.
+    /// </summary>
+    public void Inherit(FollowerProgress replaced) =>
+        _joining = [.. Volatile.Read(ref replaced._joining).Where(follower => follower.PartitionEpoch == replica.State.PartitionEpoch)];
 
     /// <summary>Clears all progress at the start of a leader epoch.</summary>
     public void StartEpoch()
     {
         Volatile.Write(ref _followers, []);
-        _joining.Clear();
+        EndJoining();
     }
 
     /// <summary>Called when the proposed ISR has been accepted or rejected.</summary>
-    public void EndJoining() => _joining.Clear();
+    public void EndJoining() => Volatile.Write(ref _joining, []);
 
     /// <summary>
     /// Records a fetch, which confirms that the follower has everything below <paramref name="fetchOffset"/>, unless its log diverges or is
@@ -114,7 +121,8 @@ internal sealed class FollowerProgress(Replica replica)
             return false;
         }
 
-        _joining.Add(followerId);
+        var joining = new JoiningFollower(followerId, GetBrokerEpoch(followerId), replica.State.PartitionEpoch);
+        Volatile.Write(ref _joining, [.. _joining.Where(other => other.Id != followerId), joining]);
         return true;
     }
 
@@ -138,9 +146,9 @@ internal sealed class FollowerProgress(Replica replica)
             end = id == leaderId ? end : Math.Min(end, GetEndOffset(id));
         }
 
-        foreach (var id in _joining)
+        foreach (var follower in _joining)
         {
-            end = Math.Min(end, GetEndOffset(id));
+            end = Math.Min(end, GetEndOffset(follower.Id));
         }
 
         return Math.Min(end, GetNearlyInSyncEnd(end, isr));
@@ -159,13 +167,15 @@ internal sealed class FollowerProgress(Replica replica)
         }
 
         var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
-        var joining = _followers
-            .Where(follower => Array.IndexOf(state.Isr, follower.Id) < 0 && mayJoin(follower.Id, follower.Epoch) && TryPropose(follower.Id))
-            .Select(follower => follower.Id).ToList();
-        return lagging.Count + joining.Count == 0 ? null : new IsrProposal(
-            state.LeaderEpoch,
-            state.PartitionEpoch,
-            [.. state.Isr.Except(lagging).Concat(joining).Select(id => (id, GetBrokerEpoch(id)))]);
+        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0 && mayJoin(each.Id, each.Epoch)))
+        {
+            TryPropose(follower.Id);
+        }
+
+        // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
+        var staying = state.Isr.Except(lagging).Select(id => (id, GetBrokerEpoch(id)));
+        return lagging.Count + _joining.Length == 0 ? null : new IsrProposal(
+            state.LeaderEpoch, state.PartitionEpoch, [.. staying, .. _joining.Select(follower => (follower.Id, follower.BrokerEpoch))]);
     }
 
     /// <summary>
@@ -241,6 +251,9 @@ internal sealed class FollowerProgress(Replica replica)
 
     // Returns a follower's log end offset, or -1 if unknown.
     private long GetEndOffset(int followerId) => Find(followerId)?.End ?? -1;
+
+    /// <summary>A follower that the leader has proposed for the ISR, with the epochs of that proposal.</summary>
+    private readonly record struct JoiningFollower(int Id, long BrokerEpoch, int PartitionEpoch);
 
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its start and end offsets.</summary>
     private sealed class Follower(int id)
