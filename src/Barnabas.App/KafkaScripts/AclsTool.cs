@@ -162,7 +162,8 @@ internal static class AclsTool
             {
                 if (!AclText.AppliesTo(operation, resource.Kind))
                 {
-                    throw new ArgumentException($"ResourceType {ToJavaName($"{resource.Kind}")} only supports operations "
+                    throw new ArgumentException(
+                        $"an operation does not apply to {ToJavaName($"{resource.Kind}")}; choose from "
                         + string.Join(", ", Enum.GetValues<AclOperation>().Where(item => AclText.AppliesTo(item, resource.Kind))
                             .Select(item => ToJavaName($"{item}"))));
                 }
@@ -189,7 +190,7 @@ internal static class AclsTool
         {
             if (!principal.Contains(':', StringComparison.Ordinal))
             {
-                throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
+                throw new ArgumentException($"the principal '{principal}' is not TYPE:NAME; write it like User:alice");
             }
 
             requested.AddRange(hosts.Select(host => (resource, new Acl(resource.Kind, resource.Name, principal, operation)

@@ -55,7 +55,7 @@ internal sealed class ConsoleLineReader
         {
             return _ignoresErrors
                 ? null
-                : throw new InvalidDataException($"No {separatorName} found on line number {number}: '{Terminal.Escape(line)}'");
+                : throw new InvalidDataException($"line {number} lacks the {separatorName}; add it to '{Terminal.Escape(line)}'");
         }
 
         var part = rest[..index].ToArray();
@@ -81,7 +81,7 @@ internal sealed class ConsoleLineReader
             }
             else if (!_ignoresErrors)
             {
-                throw new InvalidDataException($"No header key separator found in pair '{Terminal.Escape(pair)}' on line number {number}");
+                throw new InvalidDataException($"line {number}: the header '{Terminal.Escape(pair)}' needs a separator after its key");
             }
             else if (!pair.IsEmpty)
             {

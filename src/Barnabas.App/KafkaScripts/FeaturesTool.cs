@@ -71,7 +71,7 @@ internal static class FeaturesTool
         $"{feature.Name}={feature.Level}{(feature.Name == Metadata ? $" ({MetadataLevels.GetName(feature.Level)})" : "")}";
 
     private static int ParseRelease(string release) => MetadataLevels.Find(release) ?? throw new ArgumentException(
-        $"Unknown {Metadata} '{release}'. Supported {Metadata} are: {string.Join(", ", MetadataLevels.Names)}");
+        $"'{release}' is not a known {Metadata}; choose from {string.Join(", ", MetadataLevels.Names)}");
 
     private static List<(string Name, int Level)> GetLevels(string release)
     {
@@ -131,9 +131,9 @@ internal static class FeaturesTool
             updates.Add((Metadata, ParseRelease(metadata)));
         }
 
-        return updates.Count == 0 ? throw new ArgumentException($"You must specify at least one feature to {action}")
+        return updates.Count == 0 ? throw new ArgumentException($"nothing to {action}; name a feature with --feature")
             : updates.CountBy(each => each.Name).FirstOrDefault(count => count.Value > 1).Key is { } repeated
-                ? throw new ArgumentException($"Feature {repeated} was specified more than once.")
+                ? throw new ArgumentException($"{repeated} is repeated; name each feature once")
             : updates;
     }
 

@@ -29,7 +29,7 @@ internal static class GetOffsetsTool
             select (Name: new TopicPartition(topic.Name, partition.Partition), IsOnline: partition.Leader is not null)).ToList();
         if (partitions.Count == 0)
         {
-            throw new ArgumentException("Could not match any topic-partitions with the specified filters");
+            throw new ArgumentException("the filters select no partition; check the topic names and partition numbers");
         }
 
         foreach (var (name, _) in partitions.Where(each => !each.IsOnline))
@@ -59,7 +59,7 @@ internal static class GetOffsetsTool
         if (arguments.GetValue("topic-partitions") is { } rules)
         {
             return arguments.Has("topic") || arguments.Has("partitions")
-                ? throw new ArgumentException("--topic-partitions cannot be used with --topic or --partitions")
+                ? throw new ArgumentException("--topic-partitions already selects both; remove --topic and --partitions")
                 : [.. rules.Split(',').Select(ParseRule)];
         }
 

@@ -124,7 +124,7 @@ internal static class GroupOffsetReset
                 "to-offset" => number,
                 "shift-by" => (Int128)number + (committed[group].GetValueOrDefault(partition)
                     ?? throw new ArgumentException(
-                        $"Cannot shift offset for partition {partition} since there is no current committed offset")).Offset,
+                        $"--shift-by needs a committed offset, and {partition} has none; use --to-offset")).Offset,
                 "to-current" => committed[group].GetValueOrDefault(partition)?.Offset ?? ends[partition],
                 "from-file" => files![group][partition],
                 _ => times.GetValueOrDefault(partition, ends[partition]),
@@ -183,5 +183,5 @@ internal static class GroupOffsetReset
 
     private static long ParseNumber(string text, string option) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new InvalidDataException($"Cannot parse argument '{text}' of option {option}");
+        : throw new InvalidDataException($"--{option} {text}: expected a whole number");
 }

@@ -23,8 +23,8 @@ internal static class LogDirsTool
         await using var _ = admin.ConfigureAwait(false);
         var live = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(token)).ConfigureAwait(false);
         var brokers = requested.Except(live).ToList() is [_, ..] unknown ? throw new ArgumentException(
-                $"The given brokers do not exist from --broker-list: {string.Join(',', unknown)}. "
-                + $"Current existent brokers: {string.Join(',', live)}")
+                $"--broker-list names unavailable brokers: {string.Join(',', unknown)}. "
+                + $"Choose from {string.Join(',', live)}")
             : requested.Count > 0 ? requested : live;
         output.WriteLine("Querying brokers for log directories information");
         var dirs = await admin.Replicas.ListLogDirsAsync(brokers, null, token).ConfigureAwait(false);

@@ -112,9 +112,9 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
     {
         var (rate, dirRate) = (arguments.GetLong("throttle") ?? -1, arguments.GetLong(DirThrottleOption) ?? -1);
         var cluster = await ClusterSnapshot.ReadAsync(admin, token).ConfigureAwait(false);
-        var problem = plan.Count == 0 ? "Partition reassignment list cannot be empty"
+        var problem = plan.Count == 0 ? "the plan lists no partitions; add at least one"
             : cluster.Reassignments.Count > 0 && !arguments.Has("additional")
-                ? "Cannot execute because there is an existing partition assignment. Use --additional to add to it, "
+                ? "A reassignment is already running. Use --additional to add to it, "
                     + "or to change its throttle."
             : plan.SelectMany(each => each.Replicas).Except(cluster.LiveBrokers).ToList() is [var id, ..] ? $"Unknown broker id {id}"
             : plan.Find(each => !cluster.Partitions.ContainsKey(each.Partition)) is { } unknown

@@ -91,7 +91,7 @@ internal sealed class ToolOptions
     /// <summary>Returns the value of an option, or null.</summary>
     /// <exception cref="ArgumentException">The option is repeated.</exception>
     public string? GetValue(string name) => GetValues(name) is var values && values.Count <= 1 ? values.FirstOrDefault()
-        : throw new ArgumentException($"Found multiple arguments for option {name}, but you asked for only one");
+        : throw new ArgumentException($"--{name} is repeated; pass it once");
 
     /// <summary>Returns the values of a repeatable option.</summary>
     public IReadOnlyList<string> GetValues(string name) =>
@@ -117,12 +117,12 @@ internal sealed class ToolOptions
     /// <exception cref="ArgumentException">The value is not a number.</exception>
     public int? GetNumber(string name) => GetValue(name) is not { } text ? null
         : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
+        : throw new ArgumentException($"--{name} {text}: expected a whole number");
 
     /// <inheritdoc cref="GetNumber"/>
     public long? GetLong(string name) => GetValue(name) is not { } text ? null
         : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
+        : throw new ArgumentException($"--{name} {text}: expected a number");
 
     /// <summary>Returns the value of a required option.</summary>
     /// <exception cref="ArgumentException">The option is missing.</exception>

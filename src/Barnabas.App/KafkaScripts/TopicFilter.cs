@@ -19,7 +19,7 @@ internal sealed class TopicFilter
         }
         catch (ArgumentException)
         {
-            throw new ArgumentException($"{text} is an invalid regex.");
+            throw new ArgumentException($"'{text}' does not parse as a regular expression; correct the pattern");
         }
     }
 

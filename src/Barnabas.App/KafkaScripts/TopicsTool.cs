@@ -82,7 +82,7 @@ internal static class TopicsTool
             Configs = arguments.GetValues("config")
                 .Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.ParseSetting(config)
                 : throw new ArgumentException(
-                    "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")).ToDictionary(),
+                    "--config: expected KEY=VALUE")).ToDictionary(),
             ReplicaAssignment = arguments.GetValue("replica-assignment") is { } placement ? ParseReplicaAssignment(placement) : null,
         };
         if (name.AsSpan().ContainsAny('.', '_'))
@@ -93,8 +93,8 @@ internal static class TopicsTool
 
         if (topic.Partitions < 1 || topic.ReplicationFactor is < 1 or > short.MaxValue)
         {
-            throw new ArgumentException(topic.Partitions < 1 ? "The partitions must be greater than 0"
-                : $"The replication factor must be between 1 and {short.MaxValue} inclusive");
+            throw new ArgumentException(topic.Partitions < 1 ? $"--partitions {topic.Partitions}: expected 1 or more"
+                : $"--replication-factor: expected 1 to {short.MaxValue}");
         }
 
         await InternalTopicGuard.CheckCreationAsync(admin, topic, cancellationToken).ConfigureAwait(false);

@@ -112,12 +112,13 @@ public sealed class BrokerConfig
     {
         if (items.Contains("*"))
         {
-            return items.Length == 1 ? null : "When cordoned.log.dirs is set to *, it must not contain other values";
+            return items.Length == 1 ? null :
+                $"cordoned.log.dirs has {items.Length} entries, including *. Use * alone, or list directories.";
         }
 
         var missing = Array.FindAll(items, item => !LogDirs.Contains(DirectoryPath.Normalize(item)));
         return missing.Length == 0 ? null
-            : $"All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : {string.Join(", ", missing)}";
+            : $"Cannot cordon {string.Join(", ", missing)}: not a log directory. Choose cordoned.log.dirs from log.dirs.";
     }
 
     /// <summary>The conflicts that caused dynamic settings to be ignored.</summary>

@@ -15,7 +15,7 @@ public static class ConfigRules
         value = value.Trim();
         var problem = key.Type switch
         {
-            ConfigType.Boolean => IsBoolean(value) ? null : "Expected value to be either true or false",
+            ConfigType.Boolean => IsBoolean(value) ? null : "Use true or false",
             ConfigType.Int => ValidateInteger(key, value, int.MinValue, int.MaxValue, "INT"),
             ConfigType.Short => ValidateInteger(key, value, short.MinValue, short.MaxValue, "SHORT"),
             ConfigType.Long => ValidateInteger(key, value, long.MinValue, long.MaxValue, "LONG"),
@@ -54,7 +54,7 @@ public static class ConfigRules
         if (!long.TryParse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             || number < min || number > max)
         {
-            return $"Not a number of type {type}";
+            return $"Use a whole number that fits in {type}";
         }
 
         return ValidateRange(key.ValidValues, low => number < long.Parse(low, CultureInfo.InvariantCulture),
@@ -65,7 +65,7 @@ public static class ConfigRules
     {
         if (!double.TryParse(value.AsSpan().Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
         {
-            return "Not a number of type DOUBLE";
+            return "Use a decimal number";
         }
 
         return ValidateRange(key.ValidValues, low => !(number >= double.Parse(low, CultureInfo.InvariantCulture)),
@@ -90,15 +90,15 @@ public static class ConfigRules
         if (other is not null)
         {
             var isOutside = value.Trim() != other && (isBelow(low) || isAbove(high));
-            return isOutside ? $"Value must be between {low} and {high} or equal to {other}" : null;
+            return isOutside ? $"Use {other}, or a number from {low} to {high}" : null;
         }
 
         if (isBelow(low))
         {
-            return $"Value must be at least {low}";
+            return $"Use {low} or more";
         }
 
-        return high.Length > 0 && isAbove(high) ? $"Value must be no more than {high}" : null;
+        return high.Length > 0 && isAbove(high) ? $"Use {high} or less" : null;
     }
 
     private static string? ValidateString(ConfigKey key, string value)
@@ -117,15 +117,14 @@ public static class ConfigRules
         if (valid.Contains("by_duration", StringComparison.Ordinal))
         {
             return IsOffsetReset(value) ? null
-                : $"Invalid value `{value}` for configuration {key.Name}. The value must be either 'earliest', 'latest' "
-                    + "or of the format 'by_duration:<PnDTnHnMn.nS>'.";
+                : $"{key.Name} does not accept '{value}'. Use earliest, latest, or a duration such as by_duration:PT1H.";
         }
 
         var anyCase = valid.StartsWith("any case ", StringComparison.Ordinal);
         var names = ParseAllowedValues(valid);
         var comparer = anyCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
         return names.Contains(value, comparer) ? null
-            : $"String must be one of{(anyCase ? " (case insensitive)" : "")}: {string.Join(", ", names)}";
+            : $"Choose from {string.Join(", ", names)}{(anyCase ? " (in any case)" : "")}";
     }
 
     private static string? ValidateList(ConfigKey key, string value)
@@ -134,8 +133,8 @@ public static class ConfigRules
         if (key.ValidValues == Throttled)
         {
             return IsThrottledReplicas(items) ? null
-                : $"Invalid value [{string.Join(", ", items)}] for configuration {key.Name}: {key.Name} must be the literal '*' or a list "
-                    + $"of replicas in the following format: {Throttled}";
+                : $"{key.Name} does not accept [{string.Join(", ", items)}]. Use '*' to throttle every replica, "
+                    + $"or name replicas as {Throttled}";
         }
 
         if (ListValues.Validate(key, items) is { } problem)
@@ -153,7 +152,7 @@ public static class ConfigRules
         {
             if (!names.Contains(item))
             {
-                return $"Invalid value {item} for configuration {key.Name}: String must be one of: {string.Join(", ", names)}";
+                return $"{key.Name} does not accept '{item}'. Choose from {string.Join(", ", names)}";
             }
         }
 

@@ -18,12 +18,12 @@ internal static class ListValues
     {
         if (Array.IndexOf(items, "") >= 0)
         {
-            return $"Configuration '{key.Name}' values must not be empty.";
+            return $"{key.Name} has a blank entry. Remove the extra comma.";
         }
 
         return items.Length == 0 && Array.IndexOf(NeverEmpty, key.Name) >= 0
-            ? $"Configuration '{key.Name}' must not be empty. Valid values include: "
-                + $"{(key.ValidValues.Length > 0 ? key.ValidValues : "any non-empty value")}"
+            ? $"{key.Name} is an empty list. Add at least one entry"
+                + $"{(key.ValidValues.Length > 0 ? " from " + key.ValidValues : "")}."
             : null;
     }
 }

@@ -52,14 +52,13 @@ internal static class QuorumDescription
     {
         PartitionIndex = partition,
         ErrorCode = ErrorCode.UnknownTopicOrPartition,
-        ErrorMessage = "This server does not host this topic-partition.",
+        ErrorMessage = "Only __cluster_metadata-0 has a quorum. Request that partition.",
     };
 
     private static DescribeQuorumResponse.PartitionData CreateNotLeader() => new()
     {
         ErrorCode = ErrorCode.NotLeaderOrFollower,
-        ErrorMessage = "For requests intended only for the leader, this error indicates that the broker is not the current leader. For "
-            + "requests intended for any replica, this error indicates that the broker is not a replica of the topic partition.",
+        ErrorMessage = "This node does not lead the metadata quorum. Send the request to the active controller.",
     };
 
     private static DescribeQuorumResponse.PartitionData DescribeMetadataPartition(QuorumDriver quorum, short version)

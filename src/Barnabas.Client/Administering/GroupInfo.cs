@@ -102,7 +102,7 @@ public sealed record GroupMemberInfo(string Id, string? InstanceId, string Clien
 /// <param name="Metadata">The metadata that was committed with the offset.</param>
 public sealed record GroupOffset(long Offset, string Metadata = "")
 {
-    /// <summary>The leader epoch of the last consumed record, or null if the consumer did not commit it.</summary>
+    /// <summary>The leader epoch stored with the committed offset, or null if the consumer did not commit it.</summary>
     public int? LeaderEpoch { get; init; }
 }
 

@@ -94,7 +94,7 @@ public sealed class TokenAdmin
     internal static (string Type, string Name) Split(string principal) =>
         principal.IndexOf(':') is > 0 and var colon && colon + 1 < principal.Length
         ? (principal[..colon], principal[(colon + 1)..])
-        : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
+        : throw new ArgumentException($"The principal '{principal}' is not TYPE:NAME. Write it like User:alice.");
 
     /// <summary>
     /// Returns the principal that requested a token, or null if the response has none. Before Kafka 3.3, the requester is always the owner.

@@ -44,12 +44,12 @@ internal static class ClusterMinIsr
 
         if (IsSingleBroker(resource) && changes.Any(change => change.Key == Key))
         {
-            return CreateError("Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
+            return CreateError("Eligible leader replicas (ELR) need one min.insync.replicas on all brokers. Set it cluster-wide.");
         }
 
         return resource == ConfigResource.ClusterDefault && stateMachine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null
             && !after.ContainsKey(Key)
-            ? CreateError("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
+            ? CreateError("Eligible leader replicas (ELR) need a cluster-wide min.insync.replicas. Change it instead of deleting it.")
             : ApiError.None;
     }
 

@@ -137,7 +137,7 @@ public static class ConfigChanges
         return ApiError.None;
     }
 
-    private static readonly ApiError DuplicateResource = Invalid("Each resource must appear at most once.");
+    private static readonly ApiError DuplicateResource = Invalid("The request repeats this resource. Merge its changes.");
 
     private static ApiError AddImplicitDeletions(MetadataImage image, ConfigResource resource, List<ConfigChange> changes)
     {
@@ -199,19 +199,19 @@ public static class ConfigChanges
         switch (resource.Kind)
         {
             case ConfigKind.Topic when resource.Name.Length == 0:
-                return Invalid("Default topic resources are not allowed.");
+                return Invalid("The topic resource has no name. Name a topic, or set the brokers' default.");
             case ConfigKind.Topic:
                 return stateMachine.Image.Topics.Find(resource.Name) is null
-                    ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.")
+                    ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"There is no topic '{resource.Name}'. Create it first.")
                     : ApiError.None;
             case ConfigKind.Broker when resource.Name.Length > 0:
                 return CheckBroker(stateMachine, resource.Name);
             case ConfigKind.Broker:
                 return ApiError.None;
             case ConfigKind.Group when resource.Name.Length == 0:
-                return Invalid("Default group resources are not allowed.");
+                return Invalid("The group resource has no name. Give the group's ID.");
             case ConfigKind.ClientMetrics when resource.Name.Length == 0:
-                return Invalid("Subscription name can't be empty");
+                return Invalid("The client metrics resource has no name. Name a subscription.");
             case ConfigKind.Group or ConfigKind.ClientMetrics:
                 return ApiError.None;
             default:
@@ -223,11 +223,11 @@ public static class ConfigChanges
     {
         if (!int.TryParse(name, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var id))
         {
-            return Invalid($"Node id must be an integer, but it is: {name}");
+            return Invalid($"'{name}' is not a node ID. Use the node's numeric node.id.");
         }
 
         return id != stateMachine.Settings.NodeId && stateMachine.Image.Brokers.Find(id) is null
-            ? Invalid($"Unexpected broker id, expected {stateMachine.Settings.NodeId}, but received {id}")
+            ? Invalid($"This is node {stateMachine.Settings.NodeId}. Send the request to node {id}.")
             : ApiError.None;
     }
 
@@ -238,7 +238,7 @@ public static class ConfigChanges
         {
             if (!keys.Add(change.Key))
             {
-                return Invalid("Error due to duplicate config keys");
+                return Invalid("The request repeats a key. List each key once.");
             }
 
             if (IsBackup(resource, change))
@@ -253,7 +253,7 @@ public static class ConfigChanges
         }
 
         var nulls = changes.Where(c => c.Kind != ConfigChangeKind.Delete && c.Value is null).Select(c => c.Key).ToList();
-        return nulls.Count > 0 ? Invalid($"Null value not supported for : {string.Join(", ", nulls)}") : ApiError.None;
+        return nulls.Count > 0 ? Invalid($"No value for {string.Join(", ", nulls)}. Give each key a value.") : ApiError.None;
     }
 
     private static ApiError Invalid(string message) => new(ErrorCode.InvalidRequest, message);

@@ -25,19 +25,19 @@ public static class ControllerRegistrations
     {
         if (request.ControllerId == stateMachine.Settings.NodeId)
         {
-            return CreateErrorResponse(ErrorCode.InvalidRequest, "Controller cannot unregister itself while it is active.");
+            return CreateErrorResponse(ErrorCode.InvalidRequest, "That node is the active controller. Stop it, then unregister it.");
         }
 
         if (!stateMachine.Image.Features.MetadataVersion.HasControllerUnregistration)
         {
             return CreateErrorResponse(
-                ErrorCode.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.");
+                ErrorCode.UnsupportedVersion, "Unregistering a controller needs a newer metadata.version. Upgrade that feature first.");
         }
 
         if (stateMachine.Image.Controllers.Find(request.ControllerId) is null)
         {
             return CreateErrorResponse(
-                ErrorCode.ControllerIdNotRegistered, $"Controller ID {request.ControllerId} is not currently registered.");
+                ErrorCode.ControllerIdNotRegistered, $"The cluster has no controller {request.ControllerId}. Check the ID.");
         }
 
         decision.Add(new MetadataRecord(

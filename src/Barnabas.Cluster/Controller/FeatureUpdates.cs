@@ -21,7 +21,7 @@ public static class FeatureUpdates
             var type = version == 0 ? (update.AllowDowngrade ? SafeDowngrade : Upgrade) : update.UpgradeType;
             var (feature, level) = (update.Feature, update.MaxVersionLevel);
             var problem = ValidateUpdate(stateMachine, feature, level, type, kraftVersion) is { } invalid
-                ? $"Invalid update version {level} for feature {feature}. {invalid}"
+                ? $"Cannot set {feature} to {level}. {invalid}"
                 : ValidateMetadataDowngrade(stateMachine, feature, level, type);
             if (problem is not null)
             {
@@ -29,7 +29,7 @@ public static class FeatureUpdates
                 return new UpdateFeaturesResponse
                 {
                     ErrorCode = ErrorCode.InvalidUpdateVersion,
-                    ErrorMessage = "The update failed for all features since the following feature had an error: " + problem,
+                    ErrorMessage = "No feature was changed. " + problem,
                 };
             }
 
@@ -70,12 +70,12 @@ public static class FeatureUpdates
         var current = feature == SupportedFeatures.KRaftVersion ? kraftVersion : stateMachine.Image.Features.GetLevel(feature);
         if (type is < Upgrade or > UnsafeDowngrade)
         {
-            return "The controller does not support the given upgrade type.";
+            return $"Upgrade type {type} is unknown. Use 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade).";
         }
 
         if (level < 0)
         {
-            return "A feature version cannot be less than 0.";
+            return "The level is negative. Use 0 or more.";
         }
 
         if (ValidateRange(stateMachine, feature, level, current) is { } problem)
@@ -85,13 +85,13 @@ public static class FeatureUpdates
 
         if (feature == SupportedFeatures.KRaftVersion)
         {
-            return level < current ? "Can't downgrade the version of this feature."
+            return level < current ? $"This feature can only be raised. Keep level {current}."
                 : level > current ? stateMachine.ValidateKRaftUpgrade().Message
                 : null;
         }
 
         return level < current && type == Upgrade
-            ? "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
+            ? $"Level {level} is below the current level, {current}. Request a downgrade instead of an upgrade."
             : null;
     }
 
@@ -109,7 +109,7 @@ public static class FeatureUpdates
             }
         }
 
-        return $"Local controller {stateMachine.Settings.NodeId} does not support this feature.";
+        return $"Controller {stateMachine.Settings.NodeId} lacks this feature. Check the name, or upgrade the node.";
     }
 
     // Every registered node must support the level, even if it is offline.
@@ -138,7 +138,7 @@ public static class FeatureUpdates
     {
         var range = ranges.FirstOrDefault(range => range.Name == feature) ?? new FeatureRange(feature, 0, 0);
         return range.Contains(level) ? null
-            : range.Highest == 0 ? "does not support this feature."
+            : range.Highest == 0 ? "lacks this feature. Upgrade that node."
             : $"only supports versions {range.Lowest}-{range.Highest}";
     }
 
@@ -150,9 +150,9 @@ public static class FeatureUpdates
             return null;
         }
 
-        var prefix = $"Unsupported metadata.version downgrade from {from} to {to}.";
+        var prefix = $"metadata.version cannot go back from {from} to {to}.";
         return type == UnsafeDowngrade
-            ? $"{prefix} Unsafe metadata downgrade is not supported in this version."
-            : $"{prefix} Refusing to perform the requested downgrade because it might delete metadata information.";
+            ? $"{prefix} The older format could lose metadata, and the unsafe option cannot force that. Keep the current level."
+            : $"{prefix} The older format could lose metadata. Keep the current level.";
     }
 }

@@ -103,9 +103,9 @@ public static class QuotaChanges
         var address = entity.Find(part => part.EntityType == Ip);
         return entity.Count == 0 ? "Invalid empty client quota entity"
             : address is null ? null
-            : entity.Count > 1 ? "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId"
+            : entity.Count > 1 ? "The entity mixes 'ip' with another type. Set the IP quota separately."
             : address.EntityName is null || IPAddress.TryParse(address.EntityName, out _) ? null
-            : $"{address.EntityName} is not a valid IP or resolvable host.";
+            : $"'{address.EntityName}' is not an IP address. Use a numeric IPv4 or IPv6 address.";
     }
 
     private static string? Validate(Entity entity, List<Op> ops)
@@ -119,7 +119,7 @@ public static class QuotaChanges
 
             if (!(op.Value > 0))
             {
-                return $"Quota {op.Key} must be greater than 0";
+                return $"{op.Key} is not positive. Raise it, or remove the quota.";
             }
 
             var (max, type) = kind switch
@@ -130,12 +130,12 @@ public static class QuotaChanges
             };
             if (op.Value > max)
             {
-                return $"Proposed value for {op.Key} is too large for {type}.";
+                return $"{op.Key} does not fit in {type}. Use a smaller number.";
             }
 
             if (type.Length > 0 && Math.Abs(op.Value - Math.Round(op.Value)) > IntegerTolerance)
             {
-                return $"{op.Key} cannot be a fractional value.";
+                return $"{op.Key} has a fraction. Use a whole number.";
             }
         }
 

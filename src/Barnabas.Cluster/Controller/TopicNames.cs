@@ -23,7 +23,7 @@ public static class TopicNames
     {
         if (name.Length == 0)
         {
-            return "Topic name is invalid: the empty string is not allowed";
+            return "Topic name is invalid: it is empty. Use at least one character.";
         }
 
         if (name is "." or "..")
@@ -33,14 +33,14 @@ public static class TopicNames
 
         if (name.Length > MaxLength)
         {
-            return $"Topic name is invalid: the length of '{name}' is longer than the max allowed length {MaxLength}";
+            return $"Topic name is invalid: '{name}' has {name.Length} characters. Use at most {MaxLength}.";
         }
 
         foreach (var c in name)
         {
             if (!char.IsAsciiLetterOrDigit(c) && c is not ('.' or '_' or '-'))
             {
-                return $"Topic name is invalid: '{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'";
+                return $"Topic name is invalid: '{name}' has an unsupported character. Use only a-z, A-Z, 0-9, '.', '_' and '-'.";
             }
         }
 

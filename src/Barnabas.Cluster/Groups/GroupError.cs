@@ -18,27 +18,26 @@ internal sealed record GroupError(ErrorCode Error, string? Message)
     public static GroupError Invalid(string message) => new(ErrorCode.InvalidRequest, message);
 
     public static GroupError UnknownMember(string groupId, string memberId) =>
-        new(ErrorCode.UnknownMemberId, $"Member {memberId} is not a member of group {groupId}.");
+        new(ErrorCode.UnknownMemberId, $"Group {groupId} does not know member {memberId}. Join the group again.");
 
     public static GroupError UnknownInstance(string instanceId) =>
         new(ErrorCode.UnknownMemberId, $"Instance id {instanceId} is unknown.");
 
     public static GroupError FencedInstance(string memberId, string instanceId, string by) =>
-        new(ErrorCode.FencedInstanceId, $"Static member {memberId} with instance id {instanceId} was fenced by member {by}.");
+        new(ErrorCode.FencedInstanceId, $"Member {by} replaced {memberId} as '{instanceId}'. Use a unique group.instance.id.");
 
     public static GroupError Unreleased(string memberId, string instanceId, string owner) => new(
         ErrorCode.UnreleasedInstanceId,
-        $"Static member {memberId} with instance id {instanceId} cannot join the group because the instance id is owned by "
-        + $"{owner} member.");
+        $"Member {owner} still holds group.instance.id '{instanceId}'. Stop that member, or give {memberId} another ID.");
 
     /// <summary>The error for a member epoch that is neither the current one nor an acceptable previous one.</summary>
     public static GroupError FencedEpoch(string kind, int received, GroupMember member) => new(
         ErrorCode.FencedMemberEpoch,
-        $"The {kind} group member has a {(received > member.Epoch ? "greater" : "smaller")} member epoch ({received}) than the one known "
-        + $"by the group coordinator ({member.Epoch}). The member must abandon all its partitions and rejoin.");
+        $"The request has epoch {received}, but this {kind} group member is at epoch {member.Epoch}. "
+            + "Release the assignment and join again with epoch 0.");
 
     public static GroupError Full(string kind, int maxSize) =>
-        new(ErrorCode.GroupMaxSizeReached, $"The {kind} group has reached its maximum capacity of {maxSize} members.");
+        new(ErrorCode.GroupMaxSizeReached, $"The {kind} group is full (limit: {maxSize}). Remove a member, or raise the limit.");
 
     /// <summary>The error for a group that does not exist or has another protocol.</summary>
     /// <param name="coordinator">The group's coordinator.</param>

@@ -44,12 +44,12 @@ public readonly struct BatchFrame
         if (state == FrameState.InvalidLength)
         {
             var length = BinaryPrimitives.ReadInt32BigEndian(records[RecordBatchHeader.BatchLengthAt..]);
-            return Failed($"Record size {length} is less than the minimum record overhead ({MinLength})");
+            return Failed($"The batch length is {length}, but must be at least {MinLength}. Check the producer's encoding.");
         }
 
         if (state == FrameState.InvalidMagic)
         {
-            return Failed($"Invalid magic found in record: {(sbyte)records[RecordBatchHeader.MagicAt]}");
+            return Failed($"The batch has the unknown magic {(sbyte)records[RecordBatchHeader.MagicAt]}. Use record format 2.");
         }
 
         if (state == FrameState.Incomplete)

@@ -34,11 +34,11 @@ public sealed class RecordErrors
         {
             if (_hasTimestampErrors)
             {
-                return "One or more records have been rejected due to invalid timestamp";
+                return "The batch has a timestamp that the topic does not accept. Check the producer's clock and timestamp type.";
             }
 
-            var text = new StringBuilder($"One or more records have been rejected due to {Count} record errors in total, ")
-                .Append("and only showing the first three errors at most: [");
+            var text = new StringBuilder($"The batch failed validation (invalid records: {Count}). ")
+                .Append("Correct the records, starting with: [");
             for (var i = 0; i < Math.Min(3, _errors.Count); i++)
             {
                 text.Append(i == 0 ? "" : ", ")
@@ -69,7 +69,7 @@ public sealed class RecordErrors
     {
         if (CountError())
         {
-            Add(index, $"Compacted topic cannot accept message without key in topic partition {rules.Topic}-{rules.Partition}");
+            Add(index, $"The record has no key, but {rules.Topic}-{rules.Partition} is compacted. Set a key.");
         }
     }
 
@@ -78,8 +78,8 @@ public sealed class RecordErrors
         _hasTimestampErrors = true;
         if (CountError())
         {
-            Add(index, $"Timestamp {timestampMs} of message with offset {offset} is out of range. "
-                + $"The timestamp should be within [{rules.MinTimestampMs}, {rules.MaxTimestampMs}]");
+            Add(index, $"Record {offset} has timestamp {timestampMs}. "
+                + $"Use a timestamp from {rules.MinTimestampMs} to {rules.MaxTimestampMs}.");
         }
     }
 
@@ -89,9 +89,9 @@ public sealed class RecordErrors
         if (CountError())
         {
             var kind = header.Compression == CompressionType.None ? "DefaultRecord" : "PartialDefaultRecord";
-            Add(index, $"Invalid timestamp type in message {kind}(offset={record.OffsetDelta}, timestamp={header.MaxTimestamp}, "
+            Add(index, $"The producer set LogAppendTime on {kind}(offset={record.OffsetDelta}, timestamp={header.MaxTimestamp}, "
                 + $"key={Math.Max(0, record.KeyLength)} bytes, value={Math.Max(0, record.ValueLength)} bytes). "
-                + "Producer should not set timestamp type to LogAppendTime.");
+                + "Only the broker assigns LogAppendTime. Send CreateTime instead.");
         }
     }
 

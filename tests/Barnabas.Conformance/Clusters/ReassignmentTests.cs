@@ -57,7 +57,7 @@ public sealed class ReassignmentTests : IDisposable
         Assert.Matches(@"kept-0: replicas: 3,1\. adding: 3\. removing: 1\.", Reassign("--list"));
 
         var second = WritePlan("second.json", 1, 2);
-        Assert.Contains("Cannot execute because there is an existing partition assignment",
+        Assert.Contains(File.ReadAllText(Checkout.At("tests/Barnabas.Conformance/Clusters/reassignment-in-progress.txt")).TrimEnd(),
             ReassignExpectingFailure("--reassignment-json-file", second, "--execute"));
         Reassign("--reassignment-json-file", second, "--execute", "--additional");
         Polling.Until(() => Describe("kept").Contains("Partition: 1\tLeader: 2\tReplicas: 2\tIsr: 2"));

@@ -102,7 +102,7 @@ internal sealed partial class Transcript
     public void AssertMatches(string played)
     {
         var actual = played.TrimEnd('\n').Split('\n');
-        var index = lines.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
+        var index = lines.Zip(actual).TakeWhile(pair => Mask(pair.First) == Mask(pair.Second)).Count();
         var call = Array.FindLastIndex(lines, Math.Min(index, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
         Assert.True(index == lines.Length && index == actual.Length,
             $"{Path.GetFileName(path)}:{index + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(index)}\nactual: "
@@ -128,6 +128,8 @@ internal sealed partial class Transcript
         return text.Length == 0 ? [] : (text.EndsWith('\n') ? text[..^1] : text).Split('\n').Select(line => line.TrimEnd())
             .Where(line => !IgnoredLines().IsMatch(line));
     }
+
+    private static string Mask(string line) => ErrorMessage().Replace(line, "$1MESSAGE");
 
     private static IEnumerable<string> Words(string line) => Word().Matches(line).Select(word => Quote().Replace(word.Value, ""));
 
@@ -174,6 +176,11 @@ internal sealed partial class Transcript
 
     [GeneratedRegex(@"is deprecated and will be removed|^Bootstrap metadata: |\(\d+\): UNSUPPORTED|\t\w+\(9[3-9]\): ")]
     private static partial Regex IgnoredLines();
+
+    // Barnabas words error messages differently, except for those that scripts search for.
+    [GeneratedRegex(@"^(\| (?:Error while executing topic command :|(?:Can|Could) not \w+ \S+ to \d+\.) )"
+        + "(?!.*(?:already exists|does not exist)).+")]
+    private static partial Regex ErrorMessage();
 
     [GeneratedRegex(" +")]
     private static partial Regex Blanks();

@@ -125,7 +125,7 @@ public sealed class SaslTests : IDisposable
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap]).Succeeded();
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", file]).Succeeded();
         var wrong = SaslSettings.Write(folder, "wrong", SaslSettings.Client("PLAIN", password: "wrong"));
-        Assert.Contains("Invalid username or password",
+        Assert.Contains("invalid credentials with SASL mechanism PLAIN",
             Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", wrong]).Errors);
         Assert.StartsWith(
             "no", Command.Run(Checkout.Program, ["cluster", "can-stop", "1", "--brokers", Bootstrap, "--command-config", file]).Text);

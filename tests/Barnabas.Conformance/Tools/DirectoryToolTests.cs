@@ -25,8 +25,8 @@ public sealed class DirectoryToolTests
             """);
         var started = Tool(
             "reassign-partitions", "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", "1000000");
-        Assert.Contains($"Successfully started moving log directory to {b} for replica t-0 with broker 1", started);
-        Assert.Contains("The replica-alter-dir throttle limit was set to 1000000 B/s", started);
+        Assert.All(File.ReadLines(Checkout.At("tests/Barnabas.Conformance/Tools/directory-move.txt")),
+            line => Assert.Contains(line.Replace("DIR", b, StringComparison.Ordinal), started));
         var verified = Polling.Retry(
             () => Tool("reassign-partitions", "--reassignment-json-file", plan, "--verify"),
             text => !text.Contains("Clearing broker-level throttles on broker 1"));

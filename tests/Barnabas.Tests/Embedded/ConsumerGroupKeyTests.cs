@@ -26,7 +26,7 @@ public sealed class ConsumerGroupKeyTests
         using var client = Connect(broker);
         Assert.Equal(7_000, Join(client, "m1").HeartbeatIntervalMs);
         Assert.Equal("range", Describe(client).AssignorName);
-        Assert.Equal("ServerAssignor uniform is not supported. Supported assignors: range.", Join(client, "m1", "uniform").ErrorMessage);
+        Assert.Equal("The broker has no assignor 'uniform'. Choose from range.", Join(client, "m1", "uniform").ErrorMessage);
         Assert.Equal(ErrorCode.GroupMaxSizeReached, Join(client, "m2").ErrorCode);
     }
 

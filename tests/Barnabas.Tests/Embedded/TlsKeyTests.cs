@@ -72,7 +72,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
         {
             var (result, older) = (Alter(client, file), Replace(client, file));
             Assert.Equal((ErrorCode.InvalidRequest, ErrorCode.InvalidRequest), (result.ErrorCode, older.ErrorCode));
-            Assert.Contains("Validation of dynamic config update of SSLFactory failed: ", result.ErrorMessage);
+            Assert.Contains("The new TLS settings cannot be used (", result.ErrorMessage);
             Assert.Contains(cause, result.ErrorMessage);
             Assert.Equal(result.ErrorMessage, older.ErrorMessage);
         }
@@ -88,7 +88,8 @@ public sealed class TlsKeyTests : IAsyncLifetime
         var twice = client.Call<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest { Resources = [CreateResource("none.pem"), CreateResource("none.pem")] }, 1).Responses;
         Assert.All(twice, result =>
-            Assert.Equal((ErrorCode.InvalidRequest, "Each resource must appear at most once."), (result.ErrorCode, result.ErrorMessage)));
+            Assert.Equal((ErrorCode.InvalidRequest, "The request repeats this resource. Merge its changes."),
+                (result.ErrorCode, result.ErrorMessage)));
     }
 
     /// <summary>An operator needs this metric before removing a CA.</summary>

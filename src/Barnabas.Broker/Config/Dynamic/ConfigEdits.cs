@@ -47,7 +47,7 @@ public static class ConfigEdits
         }
 
         return topic.IsTrue("remote.storage.enable")
-            ? "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
+            ? "remote.storage.enable=true needs tiered storage, which this broker does not provide. Set it to false."
             : null;
     }
 
@@ -119,7 +119,7 @@ public static class ConfigEdits
             if (name == "interval.ms" && int.Parse(value.AsSpan().Trim()) is < 100 or > 3_600_000)
             {
                 return Failed(ErrorCode.InvalidRequest,
-                    $"Invalid value {value.Trim()} for interval.ms, interval must be between 100 and 3600000 (1 hour)");
+                    $"interval.ms does not accept {value.Trim()}. Use 100 to 3600000 milliseconds.");
             }
 
             if (name == "match" && ConfigRules.Items(value).FirstOrDefault(item => item.IndexOf('=') < 1) is { } selector)
@@ -143,7 +143,7 @@ public static class ConfigEdits
         {
             if (!seen.Add(edit.Key))
             {
-                return Failed(ErrorCode.InvalidRequest, $"Error due to duplicate config keys : {edit.Key}");
+                return Failed(ErrorCode.InvalidRequest, $"The request repeats {edit.Key}. List each key once.");
             }
 
             if (edit.Kind is < ConfigChangeKind.Set or > ConfigChangeKind.Subtract)
@@ -159,7 +159,7 @@ public static class ConfigEdits
 
             if (edit.Value is null)
             {
-                return Failed(ErrorCode.InvalidRequest, $"Null value not supported for : {edit.Key}");
+                return Failed(ErrorCode.InvalidRequest, $"{edit.Key} has no value. Give one, or delete the key.");
             }
 
             if (edit.Kind == ConfigChangeKind.Set)
@@ -172,7 +172,7 @@ public static class ConfigEdits
             {
                 var verb = edit.Kind == ConfigChangeKind.Append ? "APPEND" : "SUBTRACT";
                 return Failed(ErrorCode.InvalidConfig,
-                    $"Can't {verb} to key {edit.Key} because its type is not LIST.");
+                    $"{edit.Key} holds a single value, so {verb} does not apply. Set the whole value instead.");
             }
 
             values[edit.Key] = EditList(values.GetValueOrDefault(edit.Key) ?? getEffectiveValue(edit.Key) ?? "", edit);
@@ -242,14 +242,14 @@ public static class ConfigEdits
         switch (key.Name)
         {
             case "log.retention.ms" when long.Parse(value.AsSpan().Trim()) == 0:
-                return "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1";
+                return "log.retention.ms is 0. Use a positive duration, or -1 to keep records forever.";
             case "cordoned.log.dirs" when isLocal:
-                return broker.ValidateCordonedDirs(ConfigRules.Items(value)) is { } error ? $"requirement failed: {error}" : null;
+                return broker.ValidateCordonedDirs(ConfigRules.Items(value));
             case "max.connections" when long.Parse(value.AsSpan().Trim()) == 0:
                 return $"{key.Name} is 0, which would reject all connections; set it to 1 or more";
             case "metric.reporters" or "principal.builder.class"
                 when value.AsSpan().Trim() is { Length: > 0 } name && !name.SequenceEqual(key.Default):
-                return $"Invalid value {name} for configuration {key.Name}: Class {name} could not be found.";
+                return $"{key.Name} names the unavailable class {name}. Remove that class.";
             case "log.local.retention.ms" or "log.local.retention.bytes" or "log.remote.copy.lag.ms" or "log.remote.copy.lag.bytes":
                 var part = long.Parse(value.AsSpan().Trim());
                 var unit = key.Name.EndsWith(".ms", StringComparison.Ordinal) ? "ms" : "bytes";
@@ -264,10 +264,8 @@ public static class ConfigEdits
                 var (current, requested) = (broker.Long(key.Name), long.Parse(value.AsSpan().Trim()));
                 if (requested > current * 2 || requested < current / 2)
                 {
-                    var limit = requested > current ? "should not be greater than double" : "should be at least half";
-                    return "Invalid value org.apache.kafka.common.config.ConfigException: Dynamic thread count update validation failed "
-                        + $"for {key.Name}={requested}, value {limit} the current value {current} for configuration "
-                        + "Invalid dynamic configuration";
+                    var limit = requested > current ? "double" : "halve";
+                    return $"{key.Name} cannot go from {current} to {requested} in one step. Each change may at most {limit} it.";
                 }
 
                 return null;

@@ -11,8 +11,7 @@ public sealed class ConfigResourceDescriber(MetadataImage image, BrokerConfig co
     /// <summary>The error for a request with an unknown resource type.</summary>
     public static ApiError Malformed { get; } = new(
         ErrorCode.InvalidRequest,
-        "This most likely occurs because of a request being malformed by the client library or the message was sent to an incompatible "
-        + "broker. See the broker logs for more details.");
+        "The broker cannot describe this request's resources. Check each resource's type and name.");
 
     /// <summary>Returns whether a number identifies a resource type.</summary>
     public static bool IsResourceType(sbyte number) => number != 0 && Enum.IsDefined((ConfigKind)number);
@@ -40,12 +39,12 @@ public sealed class ConfigResourceDescriber(MetadataImage image, BrokerConfig co
                 error = CheckBroker(resource);
                 return error.IsNone && resource.Kind == ConfigKind.Broker ? ConfigDescriber.Broker(config, names) : [];
             case ConfigKind.Group when resource.Name.Length == 0:
-                error = new ApiError(ErrorCode.InvalidRequest, "Group name must not be empty");
+                error = new ApiError(ErrorCode.InvalidRequest, "The group resource has no name. Give the group's ID.");
                 return [];
             case ConfigKind.Group:
                 return ConfigDescriber.Group(config, new Dictionary<string, string>(values), names);
             case ConfigKind.ClientMetrics when resource.Name.Length == 0:
-                error = new ApiError(ErrorCode.InvalidRequest, "Client metrics subscription name must not be empty");
+                error = new ApiError(ErrorCode.InvalidRequest, "The client metrics resource has no name. Name a subscription.");
                 return [];
             case ConfigKind.ClientMetrics:
                 return ConfigDescriber.ClientMetrics(new Dictionary<string, string>(values), names);
@@ -60,7 +59,7 @@ public sealed class ConfigResourceDescriber(MetadataImage image, BrokerConfig co
         var name = resource.Name;
         if (!int.TryParse(name, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var id))
         {
-            return new ApiError(ErrorCode.InvalidRequest, $"Broker id must be an integer, but it is: {name}");
+            return new ApiError(ErrorCode.InvalidRequest, $"'{name}' is not a broker ID. Use the broker's numeric node.id.");
         }
 
         return id == config.NodeId ? ApiError.None : new ApiError(

@@ -24,19 +24,19 @@ internal static class DynamicKeys
         var hasListenerPrefix = name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal);
         if (key is { Update: ConfigUpdate.ReadOnly } && (!hasListenerPrefix || (!isClusterWide && IsStaticSecurityKey(name))))
         {
-            return $"Cannot update these configs dynamically: [{name}]";
+            return $"{name} is read only at startup. Set it in the configuration file and restart the node.";
         }
 
         if (key is not null && (name.StartsWith("ssl.keystore.", StringComparison.Ordinal)
             || name.StartsWith("ssl.truststore.", StringComparison.Ordinal) || name == "ssl.key.password"))
         {
-            return $"These security configs can be dynamically updated only per-listener using the listener prefix: [{name}]";
+            return $"A running broker changes {name} for one listener at a time. Set listener.name.LISTENER.{name} instead.";
         }
 
         var isPerBroker = hasListenerPrefix
             ? !ClusterWideListenerKeys.Contains(name.Split('.', 4)[^1]) : key is { Update: ConfigUpdate.PerBroker };
         return isClusterWide && isPerBroker
-            ? $"Cannot update these configs at default cluster level, broker id must be specified: [{name}]" : null;
+            ? $"{name} has no cluster-wide value. Set it on each broker." : null;
     }
 
     /// <summary>

@@ -51,7 +51,7 @@ internal static class BarnabasKeys
         barnabas.ssl.client.keystore.password | password | null | read-only
             The password of the client keystore.
         barnabas.ssl.client.key.password | password | null | read-only
-            The password of the private key in the client keystore, if it differs from the keystore password.
+            The password that unlocks the client keystore's private key, if it differs from the keystore password.
         barnabas.authorizer.shadow | boolean | false | read-only
             Whether ACLs run in shadow mode: operations that they would deny are logged and counted, but allowed.
         barnabas.audit | string | denied | read-only | [none, denied, all]

@@ -58,7 +58,7 @@ internal static class GroupEntityKeys
         streams.initial.rebalance.delay.ms | int | 3000 | group.streams.initial.rebalance.delay.ms | [0,...]
             How long the group's first rebalance waits for more members to join.
         streams.num.standby.replicas | int | 0 | group.streams.num.standby.replicas | [0,...]
-            The number of standby replicas for each task.
+            How many standby replicas the group keeps per task.
         streams.num.warmup.replicas | int | 2 | group.streams.num.warmup.replicas internal | [0,...]
             The number of warm-up replicas for the group.
         streams.rack.aware.assignment.tags | list | "" | group.streams.rack.aware.assignment.tags

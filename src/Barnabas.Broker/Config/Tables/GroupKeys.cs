@@ -140,7 +140,7 @@ internal static class GroupKeys
         group.streams.min.task.offset.interval.ms | int | 15000 | read-only internal | [1,...]
             The lower bound for a group's streams.task.offset.interval.ms.
         group.streams.num.standby.replicas | int | 0 | read-only | [0,...]
-            The number of standby replicas for each task of a streams group.
+            How many standby replicas a streams group keeps per task.
         group.streams.num.warmup.replicas | int | 2 | read-only internal | [0,...]
             The number of warm-up replicas for a streams group.
         group.streams.rack.aware.assignment.tags | list | "" | read-only

@@ -20,11 +20,10 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     private const short FirstVersionWithManyKeys = 4, FirstVersionWithShareKeys = 6;
     private const sbyte ShareKey = 2;
 
-    // These messages match Kafka's, because some clients display them.
-    private const string InvalidRequestText = "This most likely occurs because of a request being malformed by the client library or the "
-        + "message was sent to an incompatible broker. See the broker logs for more details.";
+    // Some clients display these messages.
+    private const string InvalidRequestText = "No coordinator can serve this key. Check the key's format and type.";
 
-    private const string NotAvailableText = "The coordinator is not available.";
+    private const string NotAvailableText = "No broker coordinates this key yet. Retry the request.";
 
     /// <inheritdoc/>
     protected override void Handle(Request request, FindCoordinatorRequest message)

@@ -58,6 +58,6 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
 
         return TopicNames.Validate(topic) is { } problem
             ? (ErrorCode.InvalidTopicException, problem)
-            : (error, "This server does not host this topic-partition.");
+            : (error, "No topic has this name. List the topics to check it.");
     }
 }

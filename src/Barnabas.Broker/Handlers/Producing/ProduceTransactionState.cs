@@ -7,8 +7,9 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// <summary>Tracks the transactional batches of one Produce request. Owned by the handler's turn.</summary>
 internal struct ProduceTransactionState(in ProduceRequestView view, TransactionVerifier verifier)
 {
-    /// <summary>The error message for <see cref="HasMultipleProducers"/>, in Kafka's wording.</summary>
-    public const string MultipleProducersMessage = "Transactional records contained more than one producer ID";
+    /// <summary>The error message for <see cref="HasMultipleProducers"/>.</summary>
+    public const string MultipleProducersMessage =
+        "The request mixes transactional producers. Send a separate request for each producer ID.";
 
     private readonly TransactionCheck _check = view.HasTransactionalId && verifier.IsRequired(view.Version)
         ? TransactionCheck.Required

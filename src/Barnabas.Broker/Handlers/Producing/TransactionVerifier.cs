@@ -64,13 +64,13 @@ internal sealed class TransactionVerifier(
         var code = MapError(error, supportsAbortable);
         return code switch
         {
-            ErrorCode.InvalidTxnState => new TransactionVerificationResult(code, "Partition was not added to the transaction"),
+            ErrorCode.InvalidTxnState => new TransactionVerificationResult(code, "The transaction lacks this partition. Add it first."),
 
             // Kafka returns NOT_ENOUGH_REPLICAS, because every client retries it without refreshing its metadata.
             ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
                 or ErrorCode.NotCoordinator => new TransactionVerificationResult(
                     ErrorCode.NotEnoughReplicas,
-                    $"Unable to verify the partition has been added to the transaction. Underlying error: {code.ProtocolName()}"),
+                    $"The transaction coordinator did not confirm this partition ({code.ProtocolName()}). Retry the request."),
             _ => new TransactionVerificationResult(code, null),
         };
     }

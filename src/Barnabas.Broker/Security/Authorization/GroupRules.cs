@@ -7,8 +7,8 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <summary>The authorization rules for group requests. Stateless.</summary>
 internal static class GroupRules
 {
-    /// <summary>Kafka's message for a group that uses a topic which the principal may not describe.</summary>
-    public const string HiddenTopics = "The group has described topic(s) that the client is not authorized to describe.";
+    /// <summary>The message for a group that uses a topic which the principal may not describe.</summary>
+    public const string HiddenTopics = "Access to a topic of this group is denied. Obtain the Describe permission on all of its topics.";
 
     private const sbyte GroupKey = 0, TransactionKey = 1;
     private const short FirstFindWithManyKeys = 4;

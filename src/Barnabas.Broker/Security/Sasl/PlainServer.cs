@@ -8,7 +8,8 @@ namespace Barnabas.Broker.Security.Sasl;
 /// <param name="passwords">The passwords, by user name.</param>
 internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords) : ISaslServer
 {
-    private const string InvalidCredentialsMessage = "Authentication failed: Invalid username or password";
+    private const string InvalidCredentialsMessage =
+        "Authentication failed: invalid credentials with SASL mechanism PLAIN. Check them and retry.";
 
     public string ClaimedUser { get; private set; } = "";
 
@@ -44,7 +45,7 @@ internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords)
             ? new SaslResult.Accepted([], new Principal(Principal.UserType, user))
             : new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                ClientMessage = "Authentication failed: Client requested an authorization id that is different from username",
+                ClientMessage = "Authentication failed: acting as another user is not supported. Omit the authorization ID.",
             };
     }
 

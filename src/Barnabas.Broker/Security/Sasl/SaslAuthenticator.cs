@@ -122,8 +122,7 @@ internal sealed class SaslAuthenticator : TimerEntry
             case SaslResult.Accepted accepted:
                 Reject(request, server, new SaslResult.Rejected($"{_connection.Principal} tried to reauthenticate as another principal")
                 {
-                    ClientMessage = $"Cannot change principals during re-authentication from {_connection.Principal} to "
-                        + $"{accepted.Principal}",
+                    ClientMessage = $"This connection belongs to {_connection.Principal}. Open a new one for {accepted.Principal}.",
                 });
                 break;
             case var result:
@@ -155,7 +154,7 @@ internal sealed class SaslAuthenticator : TimerEntry
             : null, _connection.RemoteEndPoint.Address, _mechanism!.Name, rejected.Reason);
         var phase = _hasSucceeded ? "re-authentication" : "authentication";
         var errorMessage = rejected.ClientMessage
-            ?? $"Authentication failed during {phase} due to invalid credentials with SASL mechanism {_mechanism.Name}";
+            ?? $"Authentication failed: invalid credentials with SASL mechanism {_mechanism.Name}. Check them and retry {phase}.";
 
         // The delay is the same for every cause, so that it reveals nothing.
         new LoopTimer(_connection.Loop, () =>

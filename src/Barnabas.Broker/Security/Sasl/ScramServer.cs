@@ -56,7 +56,7 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
         {
             return new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                ClientMessage = "Authentication failed: Client requested an authorization id that is different from username",
+                ClientMessage = "Authentication failed: acting as another user is not supported. Omit the authorization ID.",
             };
         }
 

@@ -70,7 +70,7 @@ public static class PartitionReassignments
         var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
         if (image.Topics.Find(name) is not { } topic)
         {
-            return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {name}.");
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, $"There is no topic '{name}'. Check the name.");
         }
 
         if (topic.Find(requested.PartitionIndex) is not { } partition)
@@ -83,8 +83,8 @@ public static class PartitionReassignments
             return !Reassignment.IsInProgress(partition) ? new ApiError(ErrorCode.NoReassignmentInProgress, null)
                 : election.Assign(topic, requested.PartitionIndex, Reassignment.Revert(image, partition), decision) ? ApiError.None
                 : new ApiError(ErrorCode.InvalidReplicaAssignment,
-                    $"Unable to revert partition assignment for {name}:{requested.PartitionIndex} because it would require an unclean "
-                        + $"leader election.");
+                    $"No original replica of {name}-{requested.PartitionIndex} is in the ISR. Wait until one catches up, "
+                        + "then cancel the reassignment.");
         }
 
         var error = ReplicaPlacement.Validate(image, replicas, null, partition.Replicas.AsSpan());
@@ -92,7 +92,8 @@ public static class PartitionReassignments
         if (error.IsNone && !mayChangeFactor && replicas.Count != factor)
         {
             error = new ApiError(
-                ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {factor} to {replicas.Count}");
+                ErrorCode.InvalidReplicationFactor,
+                    $"The target has {replicas.Count} replicas. List {factor}, or allow a new replication factor.");
         }
 
         if (error.IsNone)

@@ -118,7 +118,7 @@ public static class AclChanges
         var (kind, pattern, operation) =
             ((ResourceKind)requested.ResourceType, (NamePattern)requested.ResourcePatternType, (AclOperationCode)requested.Operation);
         var problem = kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
-                ? $"The only valid name for the CLUSTER resource is {ResourceKinds.ClusterName}"
+                ? $"The cluster ACL names '{requested.ResourceName}'. Use '{ResourceKinds.ClusterName}' instead."
             : requested.ResourceName.Length == 0 ? "Invalid empty resource name"
             : kind is < ResourceKind.Topic or > ResourceKind.User ? $"Invalid resourceType {GetName(kind == ResourceKind.Any)}"
             : pattern is not (NamePattern.Literal or NamePattern.Prefixed) ? $"Invalid patternType {GetName(pattern)}"

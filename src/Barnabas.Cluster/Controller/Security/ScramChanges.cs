@@ -23,7 +23,8 @@ public static class ScramChanges
         {
             ValidateUser(deletion.Name, deletion.Mechanism,
                 () => stateMachine.Image.Security.FindScramCredential(deletion.Name, deletion.Mechanism) is null
-                ? new ApiError(ErrorCode.ResourceNotFound, "Attempt to delete a user credential that does not exist") : ApiError.None);
+                ? new ApiError(ErrorCode.ResourceNotFound,
+                    $"User '{deletion.Name}' has no such credential. Check the mechanism.") : ApiError.None);
         }
 
         foreach (var upsertion in request.Upsertions)
@@ -59,7 +60,8 @@ public static class ScramChanges
             if (errors.TryGetValue(user, out var problem))
             {
                 errors[user] = problem.IsNone
-                    ? new ApiError(ErrorCode.DuplicateResource, "A user credential cannot be altered twice in the same request") : problem;
+                    ? new ApiError(ErrorCode.DuplicateResource,
+                        $"The request repeats user '{user}'. Send each change separately.") : problem;
                 return;
             }
 
@@ -86,7 +88,7 @@ public static class ScramChanges
         });
 
     private static ApiError Validate(string user, sbyte mechanism) =>
-        user.Length == 0 ? new ApiError(ErrorCode.UnacceptableCredential, "Username must not be empty")
+        user.Length == 0 ? new ApiError(ErrorCode.UnacceptableCredential, "The credential has no user. Name one.")
         : ScramHash.Find(mechanism) is null ? new ApiError(ErrorCode.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
         : ApiError.None;
 

@@ -77,13 +77,13 @@ public static class PartitionCreation
         var count = topic.Partitions.Length;
         if (requested.Count == count)
         {
-            return new ApiError(ErrorCode.InvalidPartitions, $"Topic already has {count} partition(s).");
+            return new ApiError(ErrorCode.InvalidPartitions, $"The partition count is already {count}. Request a higher count.");
         }
 
         if (requested.Count < count)
         {
             return new ApiError(ErrorCode.InvalidPartitions,
-                $"The topic {requested.Name} currently has {count} partition(s); {requested.Count} would not be an increase.");
+                $"Topic {requested.Name} cannot shrink from {count} to {requested.Count} partitions. Request more than {count}.");
         }
 
         if (MirrorChanges.CheckGrowth(stateMachine.Image, requested.Name) is { IsNone: false } rejection)
@@ -166,7 +166,7 @@ public static class PartitionCreation
         if (assignments.Count != additional)
         {
             return new ApiError(ErrorCode.InvalidReplicaAssignment,
-                $"Attempted to add {additional} additional partition(s), but only {assignments.Count} assignment(s) were specified.");
+                $"The number of replica lists is {assignments.Count}. Give {additional}: one for each new partition.");
         }
 
         foreach (var assignment in assignments)

@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <summary>Chooses and validates the replicas of new partitions. Stateless.</summary>
 internal static class ReplicaPlacement
 {
-    private const string NoUsableBrokers = "All brokers are currently fenced, or have all their log directories cordoned.";
+    private const string NoUsableBrokers = "No broker can take a new replica. Start a broker, or uncordon a log directory.";
 
     /// <summary>Spreads partitions over brokers and racks.</summary>
     public static ApiError Place(MetadataImage image, Randomness random, int partitions, int replicationFactor, List<List<int>> placed)
@@ -25,7 +25,7 @@ internal static class ReplicaPlacement
         if (active.Count == 0)
         {
             return new ApiError(ErrorCode.InvalidReplicationFactor,
-                $"Unable to replicate the partition {replicationFactor} time(s): {NoUsableBrokers}");
+                $"Replication factor {replicationFactor} cannot be met. {NoUsableBrokers}");
         }
 
         if (replicationFactor > brokers.Count)
@@ -43,9 +43,8 @@ internal static class ReplicaPlacement
     }
 
     private static ApiError TooFewBrokers(int replicationFactor, int brokers) => new(ErrorCode.InvalidReplicationFactor,
-        $"Unable to replicate the partition {replicationFactor} time(s): The target replication factor of {replicationFactor} "
-        + $"cannot be reached because only {brokers} broker(s) are registered or some brokers have all their log "
-        + "directories cordoned.");
+        $"Replication factor {replicationFactor} exceeds the number of usable brokers, {brokers}. "
+            + "Lower it, add brokers, or uncordon log directories.");
 
     /// <summary>
     /// Returns whether a broker accepts no new replica. Its configuration counts too, because a broker reports its directories only with a
@@ -62,7 +61,7 @@ internal static class ReplicaPlacement
     {
         if (replicas.Count == 0)
         {
-            return Invalid("The manual partition assignment includes an empty replica list.");
+            return Invalid("A partition has no replicas. Assign at least one broker to it.");
         }
 
         var sorted = replicas.Order().ToList();
@@ -70,7 +69,7 @@ internal static class ReplicaPlacement
         {
             if (image.Brokers.Find(sorted[i]) is not { } broker)
             {
-                return Invalid($"The manual partition assignment includes broker {sorted[i]}, but no such broker is registered.");
+                return Invalid($"Broker {sorted[i]} is not in the cluster. Assign replicas only to registered brokers.");
             }
 
             if (!current.Contains(broker.Id) && IsCordoned(image, broker))
@@ -81,13 +80,12 @@ internal static class ReplicaPlacement
 
             if (i > 0 && sorted[i] == sorted[i - 1])
             {
-                return Invalid($"The manual partition assignment includes the broker {sorted[i]} more than once.");
+                return Invalid($"A replica list repeats broker {sorted[i]}. Put each replica on a different broker.");
             }
         }
 
         return replicationFactor is { } factor && factor != replicas.Count
-            ? Invalid($"The manual partition assignment includes a partition with {replicas.Count} replica(s), but this is not "
-                + $"consistent with previous partitions, which have {factor} replica(s).")
+            ? Invalid($"Replica lists have different lengths, {factor} and {replicas.Count}. Give every partition the same number.")
             : ApiError.None;
     }
 
@@ -116,7 +114,7 @@ internal static class ReplicaPlacement
 
     /// <summary>The error for a manual assignment in which no broker is active.</summary>
     public static ApiError NoActiveReplica(int partition) => Invalid(
-        $"All brokers specified in the manual partition assignment for partition {partition} are fenced or in controlled shutdown.");
+        $"No replica of partition {partition} is on an active broker. Start one of its brokers, or assign another.");
 
     /// <summary>Returns the directory of a new replica. A broker with several directories chooses one and reports it later.</summary>
     public static Uuid GetInitialDirectory(BrokerImage broker) => broker.Directories.Length switch

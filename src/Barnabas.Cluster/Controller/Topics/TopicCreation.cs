@@ -13,7 +13,7 @@ public static class TopicCreation
 
     /// <summary>The error for a request that exceeds <see cref="MaxPartitionsPerRequest"/>.</summary>
     internal static readonly ApiError ExcessivePartitions =
-        new(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
+        new(ErrorCode.PolicyViolation, "The request creates too many partitions. Split it into smaller requests.");
 
     /// <summary>Validates and creates the requested topics.</summary>
     public static CreateTopicsResponse Decide(
@@ -144,7 +144,8 @@ public static class TopicCreation
         }
 
         return TopicNames.FindCollision(name, image.Topics) is { } other
-            ? new ApiError(ErrorCode.InvalidTopicException, $"Topic '{name}' collides with existing topic: {other}")
+            ? new ApiError(ErrorCode.InvalidTopicException,
+                $"'{name}' collides with '{other}', because metric names treat '.' and '_' alike. Choose another name.")
             : ApiError.None;
     }
 
@@ -178,7 +179,7 @@ public static class TopicCreation
         {
             if (config.Value is null)
             {
-                return new ApiError(ErrorCode.InvalidConfig, $"Null value not supported for topic configs: {config.Name}");
+                return new ApiError(ErrorCode.InvalidConfig, $"{config.Name} has no value. Give one, or omit the key.");
             }
 
             changes[config.Name] = new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value);
@@ -200,12 +201,12 @@ public static class TopicCreation
         if (topic.ReplicationFactor is < -1 or 0)
         {
             return new ApiError(
-                ErrorCode.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.");
+                ErrorCode.InvalidReplicationFactor, "The replication factor is below 1. Use 1 or more, or -1 for the default.");
         }
 
         if (topic.NumPartitions is < -1 or 0)
         {
-            return new ApiError(ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
+            return new ApiError(ErrorCode.InvalidPartitions, "The partition count is below 1. Use 1 or more, or -1 for the default.");
         }
 
         var settings = stateMachine.Settings;
@@ -219,13 +220,13 @@ public static class TopicCreation
         if (topic.ReplicationFactor != -1)
         {
             return new ApiError(
-                ErrorCode.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.");
+                ErrorCode.InvalidRequest, "The replica lists already determine the replication factor. Pass -1 as the factor.");
         }
 
         if (topic.NumPartitions != -1)
         {
             return new ApiError(
-                ErrorCode.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.");
+                ErrorCode.InvalidRequest, "The replica lists already determine the partition count. Pass -1 as the count.");
         }
 
         var byPartition = new SortedDictionary<int, List<int>>();
@@ -235,7 +236,7 @@ public static class TopicCreation
             if (byPartition.ContainsKey(assignment.PartitionIndex))
             {
                 return new ApiError(ErrorCode.InvalidReplicaAssignment,
-                    $"Found multiple manual partition assignments for partition {assignment.PartitionIndex}");
+                    $"The assignment repeats partition {assignment.PartitionIndex}. List it once.");
             }
 
             var error = ReplicaPlacement.Validate(image, assignment.BrokerIds, factor);
@@ -252,7 +253,8 @@ public static class TopicCreation
         {
             if (partition != placed.Count)
             {
-                return new ApiError(ErrorCode.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence");
+                return new ApiError(ErrorCode.InvalidReplicaAssignment,
+                    "The assignment skips a partition. Number them from 0 without gaps.");
             }
 
             placed.Add(replicas);

@@ -57,18 +57,18 @@ public static class TopicDeletion
         if (!stateMachine.Settings.CanDeleteTopics)
         {
             return version < 3
-                ? new ApiError(ErrorCode.InvalidRequest, "This version does not support topic deletion being disabled.")
+                ? new ApiError(ErrorCode.InvalidRequest, "delete.topic.enable is false. Set it to true to delete topics.")
                 : new ApiError(ErrorCode.TopicDeletionDisabled, "Topic deletion is disabled.");
         }
 
         if (name is not null && id != Uuid.Zero)
         {
-            return new ApiError(ErrorCode.InvalidRequest, "You may not specify both topic name and topic id.");
+            return new ApiError(ErrorCode.InvalidRequest, "The topic is identified twice. Remove either its name or its ID.");
         }
 
         if (name is null && id == Uuid.Zero)
         {
-            return new ApiError(ErrorCode.InvalidRequest, "Neither topic name nor id were specified.");
+            return new ApiError(ErrorCode.InvalidRequest, "The request identifies no topic. Give a name or an ID.");
         }
 
         var topics = stateMachine.Image.Topics;
@@ -76,8 +76,8 @@ public static class TopicDeletion
         if (topic is null)
         {
             return name is not null
-                ? new ApiError(ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition.")
-                : new ApiError(ErrorCode.UnknownTopicId, "This server does not host this topic ID.");
+                ? new ApiError(ErrorCode.UnknownTopicOrPartition, "No topic has this name. List the topics to check it.")
+                : new ApiError(ErrorCode.UnknownTopicId, "No topic has this ID. List the topics to find the current ID.");
         }
 
         if (stateMachine.PartitionQuota.Acquire(topic.Partitions.Length) is { IsNone: false } error)

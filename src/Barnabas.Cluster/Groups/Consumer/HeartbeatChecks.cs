@@ -47,7 +47,7 @@ internal static class HeartbeatChecks
         return request.ServerAssignor is { } assignor && !config.Assignors.Contains(assignor)
             ? new GroupError(
                 ErrorCode.UnsupportedAssignor,
-                $"ServerAssignor {assignor} is not supported. Supported assignors: {string.Join(", ", config.Assignors)}.")
+                $"The broker has no assignor '{assignor}'. Choose from {string.Join(", ", config.Assignors)}.")
             : null;
     }
 
@@ -57,17 +57,17 @@ internal static class HeartbeatChecks
     {
         if (request.RebalanceTimeoutMs == -1)
         {
-            return GroupError.Invalid("RebalanceTimeoutMs must be provided in first request.");
+            return GroupError.Invalid("The joining member has no rebalance timeout. Set RebalanceTimeoutMs.");
         }
 
         if (request.TopicPartitions is not { Count: 0 })
         {
-            return GroupError.Invalid("TopicPartitions must be empty when (re-)joining.");
+            return GroupError.Invalid("A joining member owns no partitions. Send an empty TopicPartitions list.");
         }
 
         // An empty regular expression counts as present.
         return request.SubscribedTopicNames is null && request.SubscribedTopicRegex is null
-            ? GroupError.Invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+            ? GroupError.Invalid("The joining member has no subscription. Send topic names or a regular expression.")
             : null;
     }
 }

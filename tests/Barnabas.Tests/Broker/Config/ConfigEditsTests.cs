@@ -15,11 +15,11 @@ public sealed class ConfigEditsTests
     [InlineData("foo", "1", ErrorCode.InvalidConfig, "Unknown topic config name: foo")]
     [InlineData("barnabas.x", "1", ErrorCode.InvalidConfig, "Unknown topic config name: barnabas.x")]
     [InlineData("segment.bytes", "100", ErrorCode.InvalidConfig,
-        "Invalid value 100 for configuration segment.bytes: Value must be at least 1048576")]
+        "Invalid value 100 for configuration segment.bytes: Use 1048576 or more")]
     [InlineData("internal.segment.bytes", "5", ErrorCode.None, null)]
-    [InlineData("retention.ms", null, ErrorCode.InvalidRequest, "Null value not supported for : retention.ms")]
+    [InlineData("retention.ms", null, ErrorCode.InvalidRequest, "retention.ms has no value. Give one, or delete the key.")]
     [InlineData("remote.storage.enable", "true", ErrorCode.InvalidConfig,
-        "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")]
+        "remote.storage.enable=true needs tiered storage, which this broker does not provide. Set it to false.")]
     public void Topic_config_is_validated_as_in_Kafka(string name, string? value, ErrorCode code, string? message)
     {
         var result = ConfigEdits.Topic(Config, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
@@ -27,19 +27,18 @@ public sealed class ConfigEditsTests
     }
 
     [Theory]
-    [InlineData("num.io.threads", "0", "Invalid value 0 for configuration num.io.threads: Value must be at least 1")]
-    [InlineData("node.id", "5", "Cannot update these configs dynamically: [node.id]")]
+    [InlineData("num.io.threads", "0", "Invalid value 0 for configuration num.io.threads: Use 1 or more")]
+    [InlineData("node.id", "5", "node.id is read only at startup. Set it in the configuration file and restart the node.")]
     [InlineData("ssl.keystore.type", "JKS",
-        "These security configs can be dynamically updated only per-listener using the listener prefix: [ssl.keystore.type]")]
-    [InlineData("log.retention.ms", "0", "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1")]
+        "A running broker changes ssl.keystore.type for one listener at a time. Set listener.name.LISTENER.ssl.keystore.type instead.")]
+    [InlineData("log.retention.ms", "0", "log.retention.ms is 0. Use a positive duration, or -1 to keep records forever.")]
     [InlineData("num.io.threads", "1000",
-        "Invalid value org.apache.kafka.common.config.ConfigException: Dynamic thread count update validation failed for "
-        + "num.io.threads=1000, value should not be greater than double the current value 8 for configuration Invalid dynamic "
-        + "configuration")]
-    [InlineData("listeners", "PLAINTEXT://127.0.0.1:1", "Cannot update these configs dynamically: [listeners]")]
+        "num.io.threads cannot go from 8 to 1000 in one step. Each change may at most double it.")]
+    [InlineData("listeners", "PLAINTEXT://127.0.0.1:1", "listeners is read only at startup. Set it in the configuration file and "
+        + "restart the node.")]
     [InlineData("listener.security.protocol.map", "A:PLAINTEXT",
-        "Cannot update these configs dynamically: [listener.security.protocol.map]")]
-    [InlineData("metric.reporters", "a.B", "Invalid value a.B for configuration metric.reporters: Class a.B could not be found.")]
+        "listener.security.protocol.map is read only at startup. Set it in the configuration file and restart the node.")]
+    [InlineData("metric.reporters", "a.B", "metric.reporters names the unavailable class a.B. Remove that class.")]
     [InlineData("listener.name.plaintext.ssl.client.auth", "required",
         "listener.name.plaintext.ssl.client.auth is required, but there is no TLS listener "
         + "with that name, so no client would be asked for a certificate")]
@@ -83,7 +82,7 @@ public sealed class ConfigEditsTests
         Assert.Equal("", Topic(None, "cleanup.policy", ConfigChangeKind.Subtract, "delete").Values!["cleanup.policy"]);
         var rejected = Topic(None, "retention.ms", ConfigChangeKind.Append, "1");
         Assert.Equal(
-            (ErrorCode.InvalidConfig, "Can't APPEND to key retention.ms because its type is not LIST."),
+            (ErrorCode.InvalidConfig, "retention.ms holds a single value, so APPEND does not apply. Set the whole value instead."),
             (rejected.Error, rejected.Message));
     }
 

@@ -90,15 +90,15 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Theory]
-    [InlineData("# x\n\nnum.io.threads=0", "line 3: Invalid value 0 for configuration num.io.threads: Value must be at least 1")]
+    [InlineData("# x\n\nnum.io.threads=0", "line 3: Invalid value 0 for configuration num.io.threads: Use 1 or more")]
     [InlineData("process.roles=broker", "line 1: process.roles is 'broker'")]
     [InlineData("process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2",
         "line 2: listener PLAINTEXT is a client listener")]
     [InlineData(
         "process.roles=controller", "the defaults: listener PLAINTEXT is a client listener, but this node is a dedicated controller")]
     [InlineData("broker.id=-1", "line 1: node.id is -1; set it to 0 or more")]
-    [InlineData("cordoned.log.dirs=/elsewhere", "line 1: All entries in cordoned.log.dirs must be present in log.dirs")]
-    [InlineData("process.roles=brokr", "Invalid value brokr for configuration process.roles")]
+    [InlineData("cordoned.log.dirs=/elsewhere", "line 1: Cannot cordon /elsewhere: not a log directory")]
+    [InlineData("process.roles=brokr", "process.roles does not accept 'brokr'. Choose from broker, controller")]
     [InlineData(
         "controller.quorum.voters=2@a:1,3@b:1", "line 1: this node is a controller, but controller.quorum.voters does not include it")]
     [InlineData("controller.quorum.voters=1@a:1,b:1", "line 1: controller.quorum.voters: 'b:1' is not id@host:port")]

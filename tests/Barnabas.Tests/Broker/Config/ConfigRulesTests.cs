@@ -7,28 +7,29 @@ public sealed class ConfigRulesTests
 {
     // The expected messages are Kafka 4.3.1's.
     [Theory]
-    [InlineData("retention.ms", "abc", "Invalid value abc for configuration retention.ms: Not a number of type LONG")]
-    [InlineData("retention.ms", "-5", "Invalid value -5 for configuration retention.ms: Value must be at least -1")]
+    [InlineData("retention.ms", "abc", "Invalid value abc for configuration retention.ms: Use a whole number that fits in LONG")]
+    [InlineData("retention.ms", "-5", "Invalid value -5 for configuration retention.ms: Use -1 or more")]
     [InlineData("retention.ms", " 5 ", null)]
-    [InlineData("segment.bytes", "99999999999", "Invalid value 99999999999 for configuration segment.bytes: Not a number of type INT")]
+    [InlineData("segment.bytes", "99999999999", "Invalid value 99999999999 for configuration segment.bytes: Use a whole number that "
+        + "fits in INT")]
     [InlineData("cleanup.policy", "compact,foo",
-        "Invalid value foo for configuration cleanup.policy: String must be one of: compact, delete")]
+        "cleanup.policy does not accept 'foo'. Choose from compact, delete")]
     [InlineData("cleanup.policy", "", null)]
-    [InlineData("preallocate", "x", "Invalid value x for configuration preallocate: Expected value to be either true or false")]
+    [InlineData("preallocate", "x", "Invalid value x for configuration preallocate: Use true or false")]
     [InlineData("preallocate", "TRUE", null)]
     [InlineData("compression.type", "foo",
-        "Invalid value foo for configuration compression.type: String must be one of: uncompressed, zstd, lz4, snappy, gzip, producer")]
+        "Invalid value foo for configuration compression.type: Choose from uncompressed, zstd, lz4, snappy, gzip, producer")]
     [InlineData("compression.gzip.level", "0",
-        "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1")]
+        "Invalid value 0 for configuration compression.gzip.level: Use -1, or a number from 1 to 9")]
     [InlineData("compression.gzip.level", "-1", null)]
-    [InlineData("compression.zstd.level", "23", "Invalid value 23 for configuration compression.zstd.level: Value must be no more than 22")]
+    [InlineData("compression.zstd.level", "23", "Invalid value 23 for configuration compression.zstd.level: Use 22 or less")]
     [InlineData("min.cleanable.dirty.ratio", "1.5",
-        "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Value must be no more than 1")]
+        "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Use 1 or less")]
     [InlineData("min.cleanable.dirty.ratio", "x",
-        "Invalid value x for configuration min.cleanable.dirty.ratio: Not a number of type DOUBLE")]
+        "Invalid value x for configuration min.cleanable.dirty.ratio: Use a decimal number")]
     [InlineData("leader.replication.throttled.replicas", "x",
-        "Invalid value [x] for configuration leader.replication.throttled.replicas: leader.replication.throttled.replicas must be the "
-        + "literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],...")]
+        "leader.replication.throttled.replicas does not accept [x]. Use '*' to throttle every replica, "
+        + "or name replicas as [partitionId]:[brokerId],[partitionId]:[brokerId],...")]
     [InlineData("leader.replication.throttled.replicas", "1:1,0:2", null)]
     [InlineData("leader.replication.throttled.replicas", "*", null)]
     public void Topic_value_is_validated_as_in_Kafka(string name, string value, string? problem) =>
@@ -51,7 +52,7 @@ public sealed class ConfigRulesTests
     {
         var key = ConfigTable.Broker.Find("group.consumer.migration.policy")!;
         Assert.Null(ConfigRules.Validate(key, "Upgrade"));
-        Assert.Contains("(case insensitive): DISABLED", ConfigRules.Validate(key, "x"));
+        Assert.Matches("DISABLED.*in any case", ConfigRules.Validate(key, "x"));
     }
 
     [Theory]

@@ -102,7 +102,8 @@ public sealed class GroupHandlerTests
         Assert.All(
             many.Coordinators, c => Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1, ""), (c.ErrorCode, c.NodeId, c.ErrorMessage)));
         var single = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "a" }, 3);
-        Assert.Equal((ErrorCode.CoordinatorNotAvailable, "The coordinator is not available."), (single.ErrorCode, single.ErrorMessage));
+        Assert.Equal((ErrorCode.CoordinatorNotAvailable, "No broker coordinates this key yet. "
+            + "Retry the request."), (single.ErrorCode, single.ErrorMessage));
         Assert.Equal("__consumer_offsets", server.Created[0]);
 
         // Without a coordinator, invalid requests still get their specific error, and the others get NOT_COORDINATOR.
@@ -132,7 +133,7 @@ public sealed class GroupHandlerTests
         Assert.Contains("__transaction_state", server.Created);
         var unknown = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["a"], KeyType = 9 }, 6);
         Assert.Equal(ErrorCode.InvalidRequest, unknown.Coordinators[0].ErrorCode);
-        Assert.StartsWith("This most likely occurs", unknown.Coordinators[0].ErrorMessage, StringComparison.Ordinal);
+        Assert.StartsWith("No coordinator can serve this key", unknown.Coordinators[0].ErrorMessage, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -20,13 +20,13 @@ public sealed class ControllerValidationTests : IDisposable
 
     [Theory]
     [InlineData("a.b", 1, 1, 36, "Topic 'a.b' already exists.")]
-    [InlineData("a_b", 1, 1, 17, "Topic 'a_b' collides with existing topic: a.b")]
-    [InlineData("", 1, 1, 17, "Topic name is invalid: the empty string is not allowed")]
+    [InlineData("a_b", 1, 1, 17, "'a_b' collides with 'a.b', because metric names treat '.' and '_' alike. Choose another name.")]
+    [InlineData("", 1, 1, 17, "Topic name is invalid: it is empty. Use at least one character.")]
     [InlineData("..", 1, 1, 17, "Topic name is invalid: '..' is not allowed")]
     [InlineData("__cluster_metadata", 1, 1, 42, "Creation of internal topic __cluster_metadata is prohibited.")]
-    [InlineData("t", 0, 1, 37, "Number of partitions was set to an invalid non-positive value.")]
-    [InlineData("t", 1, 0, 38, "Replication factor must be larger than 0, or -1 to use the default value.")]
-    [InlineData("t", 10001, 1, 44, "Excessively large number of partitions per request.")]
+    [InlineData("t", 0, 1, 37, "The partition count is below 1. Use 1 or more, or -1 for the default.")]
+    [InlineData("t", 1, 0, 38, "The replication factor is below 1. Use 1 or more, or -1 for the default.")]
+    [InlineData("t", 10001, 1, 44, "The request creates too many partitions. Split it into smaller requests.")]
     public void Invalid_topic_is_rejected(string name, int partitions, short factor, short code, string message)
     {
         var end = _fixture.Image.EndOffset;
@@ -37,11 +37,11 @@ public sealed class ControllerValidationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("0:", "The manual partition assignment includes an empty replica list.")]
-    [InlineData("0:1,1", "The manual partition assignment includes the broker 1 more than once.")]
-    [InlineData("0:9", "The manual partition assignment includes broker 9, but no such broker is registered.")]
-    [InlineData("0:1 0:1", "Found multiple manual partition assignments for partition 0")]
-    [InlineData("0:1 2:1", "partitions should be a consecutive 0-based integer sequence")]
+    [InlineData("0:", "A partition has no replicas. Assign at least one broker to it.")]
+    [InlineData("0:1,1", "A replica list repeats broker 1. Put each replica on a different broker.")]
+    [InlineData("0:9", "Broker 9 is not in the cluster. Assign replicas only to registered brokers.")]
+    [InlineData("0:1 0:1", "The assignment repeats partition 0. List it once.")]
+    [InlineData("0:1 2:1", "The assignment skips a partition. Number them from 0 without gaps.")]
     public void Invalid_replica_assignment_is_rejected(string assignments, string message)
     {
         var topic = new CreateTopicsRequest.CreatableTopic { Name = "t", NumPartitions = -1, ReplicationFactor = -1 };
@@ -61,25 +61,24 @@ public sealed class ControllerValidationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("nope", 1, 1, "Invalid update version 1 for feature nope. Local controller 1 does not support this feature.")]
+    [InlineData("nope", 1, 1, "Cannot set nope to 1. Controller 1 lacks this feature. Check the name, or upgrade the node.")]
     [InlineData(
         "metadata.version", 34, 1,
-        "Invalid update version 34 for feature metadata.version. Local controller 1 only supports versions 7-33")]
+        "Cannot set metadata.version to 34. Local controller 1 only supports versions 7-33")]
     [InlineData(
         "metadata.version", 29, 2,
-        "Unsupported metadata.version downgrade from 30 to 29. Refusing to perform the requested downgrade because "
-        + "it might delete metadata information.")]
-    [InlineData("group.version", -1, 2, "Invalid update version -1 for feature group.version. A feature version cannot be less than 0.")]
+        "metadata.version cannot go back from 30 to 29. The older format could lose metadata. Keep the current level.")]
+    [InlineData("group.version", -1, 2, "Cannot set group.version to -1. The level is negative. Use 0 or more.")]
     [InlineData(
         "group.version", 0, 9,
-        "Invalid update version 0 for feature group.version. The controller does not support the given upgrade type.")]
+        "Cannot set group.version to 0. Upgrade type 9 is unknown. Use 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade).")]
     public void Invalid_feature_update_is_rejected(string feature, short level, sbyte type, string message)
     {
         var update = new UpdateFeaturesRequest.FeatureUpdateKey { Feature = feature, MaxVersionLevel = level, UpgradeType = type };
         var request = new UpdateFeaturesRequest { FeatureUpdates = [update] };
         var response = _fixture.Send<UpdateFeaturesResponse>(request);
         Assert.Equal(ErrorCode.InvalidUpdateVersion, response.ErrorCode);
-        Assert.Equal("The update failed for all features since the following feature had an error: " + message, response.ErrorMessage);
+        Assert.Equal("No feature was changed. " + message, response.ErrorMessage);
     }
 
     [Fact]

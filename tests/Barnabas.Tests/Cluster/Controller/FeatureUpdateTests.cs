@@ -23,7 +23,7 @@ public sealed class FeatureUpdateTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0, 0, 1, "Broker 5 does not support this feature.")]
+    [InlineData(0, 0, 1, "Broker 5 lacks this feature. Upgrade that node.")]
     [InlineData(0, 1, 2, "Broker 5 only supports versions 0-1")]
     [InlineData(0, 1, 1, null)]
     public void Upgrade_is_rejected_while_a_broker_lacks_the_level(short lowest, short highest, short level, string? expectedError)
@@ -42,7 +42,7 @@ public sealed class FeatureUpdateTests : IDisposable
     {
         var registration = new ControllerRegistrationRequest { ControllerId = 200, IncarnationId = new Uuid(3, 3) };
         _fixture.Send<ControllerRegistrationResponse>(registration);
-        AssertUpgradeResult(1, "Controller 200 does not support this feature.");
+        AssertUpgradeResult(1, "Controller 200 lacks this feature. Upgrade that node.");
         registration.Features.Add(new() { Name = Share, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
         _fixture.Send<ControllerRegistrationResponse>(registration);
         AssertUpgradeResult(1, null);
@@ -55,8 +55,7 @@ public sealed class FeatureUpdateTests : IDisposable
         Assert.Equal(expectedError is null ? ErrorCode.None : ErrorCode.InvalidUpdateVersion, response.ErrorCode);
         Assert.Equal(
             expectedError is null ? null
-                : "The update failed for all features since the following feature had an error: "
-                    + $"Invalid update version {level} for feature {Share}. {expectedError}",
+                : $"No feature was changed. Cannot set {Share} to {level}. {expectedError}",
             response.ErrorMessage);
     }
 }

@@ -77,8 +77,8 @@ public sealed class ScheduleTopicTests : IDisposable
     }
 
     [Theory]
-    [InlineData(".target=", "the empty string is not allowed")]
-    [InlineData(".target=a/b", "characters other than")]
+    [InlineData(".target=", "it is empty")]
+    [InlineData(".target=a/b", "an unsupported character")]
     [InlineData(".target=missing", "does not exist")]
     [InlineData(".target=NAME", "cannot write to itself")]
     [InlineData(".target=later", "itself a schedule topic")]

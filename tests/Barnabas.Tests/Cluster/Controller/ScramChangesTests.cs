@@ -23,7 +23,7 @@ public sealed class ScramChangesTests
             response.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
             var expected = MessageJson.Decode<AlterUserScramCredentialsResponse>(line.GetProperty("response"), 0);
             expected.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
-            if (MessageJson.ToJson(response, 0) != MessageJson.ToJson(expected, 0))
+            if (ErrorMessages.MaskJson(MessageJson.ToJson(response, 0)) != ErrorMessages.MaskJson(MessageJson.ToJson(expected, 0)))
             {
                 differences.Add($"{text}\n    Barnabas {MessageJson.ToJson(response, 0)}");
             }

@@ -46,9 +46,9 @@ public sealed class ConsumerGroupTests
         // The last response was lost. The previous epoch is accepted if the member owns only partitions that are still assigned to it.
         Assert.Equal("3", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [0, 1])).Summarize());
         Assert.StartsWith(
-            "FencedMemberEpoch: The consumer group member has a smaller", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [2])).Summarize());
+            "FencedMemberEpoch: The request has epoch 2, but", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [2])).Summarize());
         Assert.StartsWith(
-            "FencedMemberEpoch: The consumer group member has a greater", _fixture.ConsumerHeartbeat("g", "m1", 4, null).Summarize());
+            "FencedMemberEpoch: The request has epoch 4, but", _fixture.ConsumerHeartbeat("g", "m1", 4, null).Summarize());
     }
 
     [Fact]
@@ -101,10 +101,10 @@ public sealed class ConsumerGroupTests
     public void Static_member_rejoins_with_its_previous_assignment()
     {
         Assert.Equal("2 [a 0 1 2 3]", StaticHeartbeat("m1", 0).Summarize("a"));
-        Assert.StartsWith("UnreleasedInstanceId: Static member m2 with instance id i1 cannot join", StaticHeartbeat("m2", 0).Summarize());
+        Assert.StartsWith("UnreleasedInstanceId: Member m1 still holds group.instance.id 'i1'", StaticHeartbeat("m2", 0).Summarize());
         Assert.Equal("UnknownMemberId: Instance id i2 is unknown.", StaticHeartbeat("m1", 2, "i2").Summarize());
         Assert.Equal(
-            "FencedInstanceId: Static member mX with instance id i1 was fenced by member m1.", StaticHeartbeat("mX", 2).Summarize());
+            "FencedInstanceId: Member m1 replaced mX as 'i1'. Use a unique group.instance.id.", StaticHeartbeat("mX", 2).Summarize());
         Assert.Equal("-2", StaticHeartbeat("m1", -2).Summarize());
         Assert.StartsWith("FencedMemberEpoch", StaticHeartbeat("m1", 2).Summarize());
         Assert.Equal("2 [a 0 1 2 3]", StaticHeartbeat("m2", 0).Summarize("a"));
@@ -197,7 +197,7 @@ public sealed class ConsumerGroupTests
         fixture.JoinConsumerGroup("g", "m1", "a");
         fixture.JoinConsumerGroup("g", "m2", "a");
         Assert.Equal(
-            "GroupMaxSizeReached: The consumer group has reached its maximum capacity of 2 members.",
+            "GroupMaxSizeReached: The consumer group is full (limit: 2). Remove a member, or raise the limit.",
             fixture.JoinConsumerGroup("g", "m3", "a").Summarize());
         Assert.Equal(ErrorCode.None, fixture.JoinConsumerGroup("g", "m2", "a").ErrorCode);
     }
@@ -209,7 +209,7 @@ public sealed class ConsumerGroupTests
     [InlineData("g", "m", -2, "InvalidRequest: InstanceId can't be null.")]
     [InlineData("g", "m", 1, "GroupIdNotFound: Consumer group g not found.")]
     [InlineData("g", "m", -1, "GroupIdNotFound: Group g not found.")]
-    [InlineData("g", "m", 0, "InvalidRequest: RebalanceTimeoutMs must be provided in first request.")]
+    [InlineData("g", "m", 0, "InvalidRequest: The joining member has no rebalance timeout. Set RebalanceTimeoutMs.")]
     public void Invalid_heartbeat_is_rejected_with_the_Kafka_message(string group, string member, int epoch, string expected) =>
         Assert.Equal(expected, _fixture.ConsumerHeartbeat(group, member, epoch, null).Summarize());
 

@@ -135,7 +135,7 @@ public sealed class ConsumerGuardTests
         var before = _fixture.Log.Records.OfType<ConsumerMemberRecord>().Single();
         ReloadWith(before with { MemberId = "m2" }, new ConsumerMemberRecord("g", "m1", null));
         Assert.StartsWith(
-            "FencedInstanceId: Static member m3 with instance id i1 was fenced by member m2", StaticHeartbeat("m3", -1).Summarize());
+            "FencedInstanceId: Member m2 replaced m3 as 'i1'", StaticHeartbeat("m3", -1).Summarize());
     }
 
     [Fact]
@@ -170,12 +170,13 @@ public sealed class ConsumerGuardTests
     [Fact]
     public void Join_with_invalid_or_missing_fields_is_rejected()
     {
-        Assert.Equal("InvalidRequest: TopicPartitions must be empty when (re-)joining.", Join(["a"], owned: 1).Summarize());
+        Assert.Equal("InvalidRequest: A joining member owns no partitions. Send an empty "
+            + "TopicPartitions list.", Join(["a"], owned: 1).Summarize());
         Assert.Equal(
-            "InvalidRequest: Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.",
+            "InvalidRequest: The joining member has no subscription. Send topic names or a regular expression.",
             Join(null).Summarize());
         Assert.Equal(
-            "UnsupportedAssignor: ServerAssignor mine is not supported. Supported assignors: uniform, range.",
+            "UnsupportedAssignor: The broker has no assignor 'mine'. Choose from uniform, range.",
             Join(["a"], assignor: "mine").Summarize());
         Assert.Empty(_fixture.List());
     }

@@ -171,9 +171,10 @@ public sealed class BatchCheckTests
         var raw = new RawBatch { Attributes = attributes | 8, MaxTimestamp = 5, Records = [new() { Key = null, Value = "vv" }] };
         var result = Run(raw, Rules with { TimestampType = TimestampType.LogAppendTime });
         Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
-        Assert.Equal("One or more records have been rejected due to invalid timestamp", result.Message);
-        var message = $"Invalid timestamp type in message {kind}(offset=0, timestamp=5, key=0 bytes, value=2 bytes). "
-            + "Producer should not set timestamp type to LogAppendTime.";
+        Assert.Equal("The batch has a timestamp that the topic does not accept. Check the producer's clock and "
+            + "timestamp type.", result.Message);
+        var message = $"The producer set LogAppendTime on {kind}(offset=0, timestamp=5, key=0 bytes, value=2 bytes). Only the broker "
+            + "assigns LogAppendTime. Send CreateTime instead.";
         Assert.Equal([new RecordError(0, message)], result.RecordErrors!.Errors);
     }
 
@@ -187,11 +188,11 @@ public sealed class BatchCheckTests
         {
             var result = Run(new RawBatch { Attributes = attributes, Records = records }, rules);
             Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
-            const string Limits = "The timestamp should be within [1699999999000, 1700000001000]";
+            const string Limits = "Use a timestamp from 1699999999000 to 1700000001000.";
             Assert.Equal(
                 [
-                    new RecordError(1, "Timestamp 1700000001001 of message with offset 1 is out of range. " + Limits),
-                    new RecordError(2, "Timestamp 1699999998999 of message with offset 2 is out of range. " + Limits),
+                    new RecordError(1, "Record 1 has timestamp 1700000001001. " + Limits),
+                    new RecordError(2, "Record 2 has timestamp 1699999998999. " + Limits),
                 ],
                 result.RecordErrors!.Errors);
         }
@@ -214,11 +215,10 @@ public sealed class BatchCheckTests
             var result = Run(new RawBatch { Attributes = attributes, Records = records }, rules);
             Assert.Equal(ErrorCode.InvalidRecord, result.Error);
             Assert.Equal([0, 2, 3, 4], result.RecordErrors!.Errors.Select(e => e.BatchIndex));
-            const string Text = "Compacted topic cannot accept message without key in topic partition t-7";
+            const string Text = "The record has no key, but t-7 is compacted. Set a key.";
             Assert.Equal(
-                "One or more records have been rejected due to 4 record errors in total, and only showing the first three errors at most: "
-                + $"[RecordError(batchIndex=0, message='{Text}'), RecordError(batchIndex=2, message='{Text}'), "
-                + $"RecordError(batchIndex=3, message='{Text}')]",
+                "The batch failed validation (invalid records: 4). Correct the records, starting with: [RecordError(batchIndex=0, "
+                    + $"message='{Text}'), RecordError(batchIndex=2, message='{Text}'), RecordError(batchIndex=3, message='{Text}')]",
                 result.Message);
         }
     }
@@ -231,8 +231,8 @@ public sealed class BatchCheckTests
         var late = new RawRecord { OffsetDelta = 1, TimestampDelta = 7_200_000 };
         var result = Run(new RawBatch { Records = [keyless, late] }, rules);
         Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
-        Assert.StartsWith("Compacted", result.RecordErrors!.Errors[0].Message);
-        Assert.StartsWith("Timestamp", result.RecordErrors.Errors[1].Message);
+        Assert.StartsWith("The record has no key", result.RecordErrors!.Errors[0].Message);
+        Assert.StartsWith("Record 1 has timestamp", result.RecordErrors.Errors[1].Message);
         result = Run(new RawBatch { Records = [keyless, late with { LengthError = 1 }] }, rules);
         Assert.Equal(ErrorCode.InvalidRecord, result.Error);
         Assert.Null(result.RecordErrors);

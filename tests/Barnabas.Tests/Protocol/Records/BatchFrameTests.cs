@@ -27,7 +27,7 @@ public sealed class BatchFrameTests
         var frame = BatchFrame.Read(new RawBatch { LengthError = length - (Good.Length - 12) }.ToArray(), 12);
         Assert.Equal(ErrorCode.CorruptMessage, frame.Error);
         Assert.True(frame.FailsRequest);
-        Assert.Equal($"Record size {length} is less than the minimum record overhead (14)", frame.Message);
+        Assert.Equal($"The batch length is {length}, but must be at least 14. Check the producer's encoding.", frame.Message);
     }
 
     [Theory]
@@ -38,7 +38,7 @@ public sealed class BatchFrameTests
         var frame = BatchFrame.Read(new RawBatch { Magic = magic }.ToArray().AsSpan(0, 17), 12);
         Assert.Equal(ErrorCode.CorruptMessage, frame.Error);
         Assert.True(frame.FailsRequest);
-        Assert.Equal($"Invalid magic found in record: {magic}", frame.Message);
+        Assert.Equal($"The batch has the unknown magic {magic}. Use record format 2.", frame.Message);
     }
 
     [Theory]

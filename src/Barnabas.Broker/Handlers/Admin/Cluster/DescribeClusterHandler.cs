@@ -42,8 +42,8 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
         ? new DescribeClusterResponse
         {
             ErrorCode = ErrorCode.MismatchedEndpointType,
-            ErrorMessage = $"The request was sent to an endpoint of type {GetEndpointTypeName(listenerType)}, "
-                + $"but we wanted an endpoint of type {GetEndpointTypeName(requestedType)}",
+            ErrorMessage = $"This is a {GetEndpointTypeName(listenerType)} listener. "
+                + $"Connect to a {GetEndpointTypeName(requestedType)} listener for this request.",
         }
         : new DescribeClusterResponse
         {

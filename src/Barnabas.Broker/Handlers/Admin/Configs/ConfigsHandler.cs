@@ -70,8 +70,7 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
                 && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
             {
                 validateCertificates(config.WithDynamic(config.DynamicDefault, values), problem => Forward(problem is null ? null
-                    : "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of "
-                        + $"SSLFactory failed: {problem} for configuration Invalid dynamic configuration"));
+                    : $"The new TLS settings cannot be used ({problem}). Correct them and retry."));
             }
             else
             {

@@ -70,12 +70,12 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
             }
 
             var problem = type.Length == 0 ? "Invalid empty entity type."
-                : !types.Add(type) ? $"Entity type {type} cannot appear more than once in the filter."
+                : !types.Add(type) ? $"The filter repeats '{type}'. Use one component for each entity type."
                 : component.MatchType switch
                 {
-                    Exact when component.Match is null => "Request specified MATCH_TYPE_EXACT, but set match string to null.",
-                    Default when component.Match is not null => "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.",
-                    Any when component.Match is not null => "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.",
+                    Exact when component.Match is null => $"The exact match for '{type}' has no name. Add the entity's name.",
+                    Default when component.Match is not null => $"The match for the default '{type}' has a name. Remove the name.",
+                    Any when component.Match is not null => $"The match for any '{type}' has a name. Remove the name.",
                     Exact or Default or Any => null,
                     _ => $"Unknown match type {component.MatchType}",
                 };
@@ -86,8 +86,7 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
         }
 
         return types.Contains(Ip) && types.Count > 1
-            ? (ErrorCode.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or "
-                + "clientId filter component.")
+            ? (ErrorCode.InvalidRequest, "The filter mixes 'ip' with another entity type. Describe IP quotas in a separate request.")
             : (ErrorCode.None, null);
     }
 }

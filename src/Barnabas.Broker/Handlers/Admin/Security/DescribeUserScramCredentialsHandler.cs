@@ -25,10 +25,10 @@ public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
             Results = [.. (requested ?? credentials.Select(user => user.Key)).Distinct(StringComparer.Ordinal).Select(user =>
                 requested?.Count(name => name == user) > 1
                     ? CreateErrorResult(user, ErrorCode.DuplicateResource,
-                        $"Cannot describe SCRAM credentials for the same user twice in a single request: {user}")
+                        $"The request repeats user '{user}'. List each user once.")
                     : !credentials.Contains(user)
                         ? CreateErrorResult(
-                            user, ErrorCode.ResourceNotFound, $"Attempt to describe a user credential that does not exist: {user}")
+                            user, ErrorCode.ResourceNotFound, $"User '{user}' has no SCRAM credential. Check the name, or create one.")
                         : new UserResult
                         {
                             User = user,

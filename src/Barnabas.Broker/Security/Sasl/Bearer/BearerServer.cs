@@ -59,8 +59,7 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
             ? new SaslResult.Accepted([], new Principal(Principal.UserType, ClaimedUser)) { ExpiresAtMs = token.GetTimeMs("exp")!.Value }
             : new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                ClientMessage = "Authentication failed: Client requested an authorization id that is different from the token's "
-                    + "principal name",
+                ClientMessage = "Authentication failed: acting as another principal is not supported. Omit the authorization ID.",
             };
     }
 

@@ -58,12 +58,12 @@ public sealed class DescribeUsersTests
 
     private static bool IsQuotaRequest(JsonElement line) => line.GetProperty("api").GetString() == nameof(ApiKey.DescribeClientQuotas);
 
-    /// <summary>Returns the JSON text with every array sorted.</summary>
+    /// <summary>Returns the JSON text with every array sorted and the wording of error messages hidden.</summary>
     internal static string Sorted(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",
-        JsonValueKind.Object =>
-            $"{{{string.Join(',', json.EnumerateObject().Select(property => $"{property.Name}:{Sorted(property.Value)}"))}}}",
+        JsonValueKind.Object => ErrorMessages.MaskJson(
+            $"{{{string.Join(',', json.EnumerateObject().Select(property => $"\"{property.Name}\":{Sorted(property.Value)}"))}}}"),
         JsonValueKind.Number => json.GetDouble().ToString(System.Globalization.CultureInfo.InvariantCulture),
         _ => json.GetRawText(),
     };

@@ -45,7 +45,7 @@ public sealed class RecordedResponsesTests
             var line = JsonDocument.Parse(text.Replace(RecordedClusterId, cluster, StringComparison.Ordinal)).RootElement;
             var (api, version) = (line.GetProperty("api").GetString()!, line.GetProperty("version").GetInt16());
             var response = Send(client, api, version, line.GetProperty("request"));
-            if (!JsonElement.DeepEquals(line.GetProperty("response"), response))
+            if (!JsonElement.DeepEquals(Mask(line.GetProperty("response")), Mask(response)))
             {
                 differences.Add($"{text}\n    Barnabas {response.GetRawText()}");
             }
@@ -53,6 +53,8 @@ public sealed class RecordedResponsesTests
 
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
+
+    private static JsonElement Mask(JsonElement json) => JsonDocument.Parse(ErrorMessages.MaskJson(json.GetRawText())).RootElement;
 
     internal static JsonElement Send(TestClient client, string api, short version, JsonElement request)
     {

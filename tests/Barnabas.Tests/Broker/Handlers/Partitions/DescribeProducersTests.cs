@@ -49,10 +49,10 @@ public sealed class DescribeProducersTests : IAsyncLifetime
                 (0, ErrorCode.None, null),
                 (-1, ErrorCode.UnknownTopicOrPartition, null),
                 (0, ErrorCode.None, null),
-                (0, ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition."),
-                (0, ErrorCode.InvalidTopicException, "Topic name is invalid: 'no pe' contains one or more characters other than "
-                    + "ASCII alphanumerics, '.', '_' and '-'"),
-                (0, ErrorCode.InvalidTopicException, "Topic name is invalid: the empty string is not allowed"),
+                (0, ErrorCode.UnknownTopicOrPartition, "No topic has this name. List the topics to check it."),
+                (0, ErrorCode.InvalidTopicException, "Topic name is invalid: 'no pe' has an unsupported character. Use only a-z, A-Z,"
+                    + " 0-9, '.', '_' and '-'."),
+                (0, ErrorCode.InvalidTopicException, "Topic name is invalid: it is empty. Use at least one character."),
             ],
             response.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.ErrorCode, p.ErrorMessage)));
     }

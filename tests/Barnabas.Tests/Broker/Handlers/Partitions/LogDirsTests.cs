@@ -58,8 +58,7 @@ public sealed class LogDirsTests : IAsyncLifetime
             new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "v", NumPartitions = 1, ReplicationFactor = 1 }] }, 7);
         Assert.Equal(
             (ErrorCode.InvalidReplicationFactor,
-                "Unable to replicate the partition 1 time(s): "
-                + "All brokers are currently fenced, or have all their log directories cordoned."),
+                "Replication factor 1 cannot be met. No broker can take a new replica. Start a broker, or uncordon a log directory."),
             (rejected.Topics[0].ErrorCode, rejected.Topics[0].ErrorMessage));
 
         Assert.Equal(ErrorCode.None, Cordon("").ErrorCode);
@@ -68,10 +67,10 @@ public sealed class LogDirsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("*,/elsewhere", "requirement failed: When cordoned.log.dirs is set to *, it must not contain other values")]
+    [InlineData("*,/elsewhere", "cordoned.log.dirs has 2 entries, including *. Use * alone, or list directories.")]
     [InlineData(
         "/elsewhere",
-        "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : /elsewhere")]
+        "Cannot cordon /elsewhere: not a log directory. Choose cordoned.log.dirs from log.dirs.")]
     public async Task Only_this_brokers_directories_can_be_cordoned(string value, string message)
     {
         await _node.Start();

@@ -32,13 +32,13 @@ public sealed class ReassignmentTests : IAsyncLifetime
                 (ErrorCode.NoReassignmentInProgress, null),
                 (ErrorCode.UnknownTopicOrPartition, "Unable to find partition x:5."),
                 (ErrorCode.InvalidReplicaAssignment,
-                    "The manual partition assignment includes broker 2, but no such broker is registered."),
-                (ErrorCode.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list."),
-                (ErrorCode.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once."),
+                    "Broker 2 is not in the cluster. Assign replicas only to registered brokers."),
+                (ErrorCode.InvalidReplicaAssignment, "A partition has no replicas. Assign at least one broker to it."),
+                (ErrorCode.InvalidReplicaAssignment, "A replica list repeats broker 1. Put each replica on a different broker."),
             ],
             Reassign("x", version, (0, [1]), (1, null), (5, [1]), (0, [1, 2]), (1, []), (0, [1, 1])));
         Assert.Equal(
-            [(ErrorCode.UnknownTopicOrPartition, "Unable to find a topic named nope.")], Reassign("nope", version, (0, [1])));
+            [(ErrorCode.UnknownTopicOrPartition, "There is no topic 'nope'. Check the name.")], Reassign("nope", version, (0, [1])));
     }
 
     [Fact]

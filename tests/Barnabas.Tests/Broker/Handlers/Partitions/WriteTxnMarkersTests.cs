@@ -139,7 +139,8 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         var request = CreateProduceRequest("two", Batch(7, 0, 0, 2), Batch(8, 0, 0, 2));
         var parts = _client.Call<ProduceResponse>(request, 11).Responses[0].PartitionResponses;
         Assert.All(parts, p => Assert.Equal(ErrorCode.InvalidProducerIdMapping, p.ErrorCode));
-        Assert.All(parts, p => Assert.Equal("Transactional records contained more than one producer ID", p.ErrorMessage));
+        Assert.All(parts, p => Assert.Equal("The request mixes transactional producers. Send a separate request for "
+            + "each producer ID.", p.ErrorMessage));
     }
 
     [Theory, InlineData(11), InlineData(13)]

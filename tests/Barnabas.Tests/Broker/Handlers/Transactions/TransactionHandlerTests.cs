@@ -121,7 +121,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         var response = _client.ProduceTransactional("a", 1, 0, 0);
         Assert.Equal(ErrorCode.NotEnoughReplicas, response.ErrorCode);
         Assert.Equal(
-            "Unable to verify the partition has been added to the transaction. Underlying error: NOT_COORDINATOR", response.ErrorMessage);
+            "The transaction coordinator did not confirm this partition (NOT_COORDINATOR). Retry the request.", response.ErrorMessage);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Messages.Json;
@@ -104,10 +105,14 @@ public static class AuthorizationReplay
             File.WriteAllLines(Checkout.At(Path), replayed);
         }
 
-        var differences = File.ReadAllLines(Checkout.At(Path)).Zip(replayed).Where(pair => pair.First != pair.Second)
+        var differences = File.ReadAllLines(Checkout.At(Path)).Zip(replayed).Where(pair => Mask(pair.First) != Mask(pair.Second))
             .Select(pair => $"expected {pair.First}\nactual   {pair.Second}").ToList();
         Xunit.Assert.True(differences.Count == 0, $"{differences.Count} responses differ:\n{string.Join("\n\n", differences)}");
     }
+
+    // Only this message is worded differently. Barnabas's text must match in full, so that it cannot name a hidden topic unnoticed.
+    private static string Mask(string line) => Regex.Replace(line, "The group has described [^\"]+",
+        "Access to a topic of this group is denied. Obtain the Describe permission on all of its topics.");
 
     private static Dictionary<string, string> SetUp(JsonKafkaConnection admin)
     {

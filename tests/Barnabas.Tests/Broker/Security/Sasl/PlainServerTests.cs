@@ -15,11 +15,11 @@ public sealed class PlainServerTests
 
     /// <summary>CVE-2017-12610: a user could impersonate another.</summary>
     [Theory]
-    [InlineData("\0alice\0S3cret", "Authentication failed: Invalid username or password")]
-    [InlineData("\0bob\0s3cret", "Authentication failed: Invalid username or password")]
+    [InlineData("\0alice\0S3cret", "Authentication failed: invalid credentials with SASL mechanism PLAIN. Check them and retry.")]
+    [InlineData("\0bob\0s3cret", "Authentication failed: invalid credentials with SASL mechanism PLAIN. Check them and retry.")]
     [InlineData("\0\0s3cret", "Authentication failed: username not specified")]
     [InlineData("\0empty\0", "Authentication failed: password not specified")]
-    [InlineData("admin\0alice\0s3cret", "Authentication failed: Client requested an authorization id that is different from username")]
+    [InlineData("admin\0alice\0s3cret", "Authentication failed: acting as another user is not supported. Omit the authorization ID.")]
     [InlineData("alice s3cret", "Invalid SASL/PLAIN response: expected 3 tokens, got 1")]
     [InlineData("\0alice\0s3cret\0", "Invalid SASL/PLAIN response: expected 3 tokens, got 4")]
     public void Invalid_credentials_are_rejected(string message, string? clientMessage)

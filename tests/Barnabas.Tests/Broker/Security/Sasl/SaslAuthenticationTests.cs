@@ -35,7 +35,8 @@ public sealed class SaslAuthenticationTests
         using (var guesser = node.Connect())
         {
             var rejected = guesser.Authenticate(SaslClient.Plain("alice", "wrong"));
-            Assert.Equal((ErrorCode.SaslAuthenticationFailed, "Authentication failed: Invalid username or password"),
+            Assert.Equal((ErrorCode.SaslAuthenticationFailed, "Authentication failed: invalid credentials with SASL mechanism PLAIN. "
+                + "Check them and retry."),
                 (rejected.ErrorCode, rejected.ErrorMessage));
             Assert.Null(guesser.Receive());
         }
@@ -173,7 +174,7 @@ public sealed class SaslAuthenticationTests
         // Reauthentication cannot change the principal.
         using var changing = node.Connect();
         changing.Authenticate(SaslClient.Plain("alice", "s3cret"));
-        Assert.Contains("Cannot change principals", changing.Authenticate(SaslClient.Plain("bob", "other")).ErrorMessage);
+        Assert.Contains("Open a new one for User:bob", changing.Authenticate(SaslClient.Plain("bob", "other")).ErrorMessage);
         Assert.Null(changing.Receive());
     }
 
