@@ -23,7 +23,7 @@ public sealed class TransactionVerifierTests
     [Theory]
     [InlineData(12, ErrorCode.TransactionAbortable, ErrorCode.TransactionAbortable, null)]
     [InlineData(11, ErrorCode.TransactionAbortable, ErrorCode.TransactionAbortable, null)]
-    [InlineData(10, ErrorCode.TransactionAbortable, ErrorCode.InvalidTxnState, "not added")]
+    [InlineData(10, ErrorCode.TransactionAbortable, ErrorCode.InvalidTxnState, "lacks this partition")]
     [InlineData(12, ErrorCode.ProducerFenced, ErrorCode.InvalidProducerEpoch, null)]
     [InlineData(12, ErrorCode.InvalidProducerIdMapping, ErrorCode.InvalidProducerIdMapping, null)]
     [InlineData(12, ErrorCode.ConcurrentTransactions, ErrorCode.NotEnoughReplicas, "CONCURRENT_TRANSACTIONS")]
