@@ -16,70 +16,65 @@ internal sealed record CleaningRules(long MapEndOffset, long CleanableEndOffset,
 /// Rewrites a batch without the records that compaction removes. The remaining records keep their offsets, and the batch keeps its base
 /// offset, last offset, producer and sequence. Owned by its compaction job.
 /// </summary>
-internal sealed class BatchCleaner(
-    OffsetMap map, CleanedTransactions transactions, LiveProducers producers, CleaningRules rules) : IDisposable
+internal sealed class BatchCleaner(CleaningPolicy policy, LiveProducers producers, CleaningRules rules, ByteWriter output) : IDisposable
 {
     private readonly BatchBody _body = new();
+    private readonly RecordBatchBuilder _builder = new(output);
     private readonly List<bool> _retained = [];
     private int _leaderEpoch;
 
     /// <summary>
-    /// The transaction index entry for the batch that was just cleaned, or null unless that batch is a retained abort marker.
+    /// Writes the retained records of a batch to the output as one batch, or nothing if the whole batch is removed. Returns the batch's
+    /// entry for the transaction index, if any.
     /// </summary>
-    internal AbortedTransaction? Aborted { get; private set; }
-
-    /// <summary>Writes the retained records of a batch to the output as one batch. Writes nothing if the whole batch is removed.</summary>
-    internal void Clean(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter output)
+    internal AbortedTransaction? Clean(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         var startsEpoch = header.PartitionLeaderEpoch > _leaderEpoch;
         _leaderEpoch = Math.Max(_leaderEpoch, header.PartitionLeaderEpoch);
-        var mayDrop = CanDiscard(batch, header);
-        var isPastHorizon = header.HasDeleteHorizon && header.BaseTimestamp <= rules.NowMs;
-        if (mayDrop && (!header.IsControl || isPastHorizon))
+
+        var (action, indexEntry) = policy.Decide(batch, header);
+        if (action == BatchAction.Remove)
         {
-            WriteEmptyIfNeeded(header, startsEpoch, output);
-            return;
+            WriteEmptyIfNeeded(header, startsEpoch);
+        }
+        else if (action == BatchAction.Copy || !_body.TryLoad(batch, header))
+        {
+            output.WriteSpan(batch); // Unreadable records cannot be proven obsolete.
+        }
+        else
+        {
+            WriteLoaded(batch, header, action, startsEpoch);
         }
 
-        if (!_body.TryLoad(batch, header))
-        {
-            output.WriteSpan(batch); // The records are unreadable, so they cannot be proven obsolete.
-            return;
-        }
+        return indexEntry;
+    }
 
-        var (count, hasTombstones) = SelectRecords(header);
+    public void Dispose()
+    {
+        _body.Dispose();
+        _builder.Dispose();
+    }
+
+    private void WriteLoaded(ReadOnlySpan<byte> batch, in RecordBatchHeader header, BatchAction action, bool startsEpoch)
+    {
+        var (count, hasTombstones) = SelectRecords(header, action);
         if (count == 0)
         {
-            WriteEmptyIfNeeded(header, startsEpoch, output);
+            WriteEmptyIfNeeded(header, startsEpoch);
             return;
         }
 
-        var needsHorizon = !header.HasDeleteHorizon && (hasTombstones || mayDrop);
+        var needsHorizon = action == BatchAction.SetHorizon || (hasTombstones && !header.HasDeleteHorizon);
         if (count == _retained.Count && !needsHorizon)
         {
             output.WriteSpan(batch);
             return;
         }
 
-        Rewrite(header, needsHorizon ? rules.NowMs + rules.DeleteRetentionMs : header.HasDeleteHorizon ? header.BaseTimestamp : -1, output);
+        Rewrite(header, needsHorizon ? rules.NowMs + rules.DeleteRetentionMs : header.HasDeleteHorizon ? header.BaseTimestamp : -1);
     }
 
-    public void Dispose() => _body.Dispose();
-
-    private bool CanDiscard(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
-    {
-        Aborted = null;
-        if (!header.IsControl)
-        {
-            return transactions.IsAborted(header);
-        }
-
-        var mayDrop = transactions.MayDropMarker(header, batch, out var kept);
-        Aborted = kept;
-        return mayDrop;
-    }
-
-    private (int Count, bool HasTombstones) SelectRecords(in RecordBatchHeader header)
+    private (int Count, bool HasTombstones) SelectRecords(in RecordBatchHeader header, BatchAction action)
     {
         _retained.Clear();
         var count = 0;
@@ -87,7 +82,7 @@ internal sealed class BatchCleaner(
         var reader = _body.CreateReader(header);
         while (reader.TryRead(out var record))
         {
-            var retain = header.IsControl || ShouldRetain(record, header);
+            var retain = action == BatchAction.SetHorizon || policy.Retains(header, record);
             _retained.Add(retain);
             count += retain ? 1 : 0;
             hasTombstones |= retain && !record.Value.HasValue;
@@ -96,26 +91,9 @@ internal sealed class BatchCleaner(
         return (count, hasTombstones);
     }
 
-    private bool ShouldRetain(in Record record, in RecordBatchHeader header)
+    private void Rewrite(in RecordBatchHeader header, long horizonMs)
     {
-        var offset = header.BaseOffset + record.OffsetDelta;
-        if (offset >= rules.MapEndOffset)
-        {
-            return true;
-        }
-
-        if (!record.Key.HasValue || offset < map.GetOffset(record.Key.Span))
-        {
-            return false;
-        }
-
-        return record.Value.HasValue || !header.HasDeleteHorizon || rules.NowMs < header.BaseTimestamp;
-    }
-
-    private void Rewrite(in RecordBatchHeader header, long horizonMs, ByteWriter output)
-    {
-        using var builder = new RecordBatchBuilder(output);
-        builder.Begin(CreateOptions(header) with { Compression = header.Compression, DeleteHorizonMs = horizonMs });
+        _builder.Begin(CreateOptions(header) with { Compression = header.Compression, DeleteHorizonMs = horizonMs });
         var isAppendTime = header.TimestampType == TimestampType.LogAppendTime;
         var reader = _body.CreateReader(header);
         for (var i = 0; reader.TryRead(out var record); i++)
@@ -123,17 +101,17 @@ internal sealed class BatchCleaner(
             if (_retained[i])
             {
                 var timestampMs = isAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
-                builder.Append(record.OffsetDelta, timestampMs, record.Key, record.Value, record.HeaderCount, record.HeaderBytes);
+                _builder.Append(record.OffsetDelta, timestampMs, record.Key, record.Value, record.HeaderCount, record.HeaderBytes);
             }
         }
 
-        builder.End(header.LastOffsetDelta);
+        _builder.End(header.LastOffsetDelta);
     }
 
     // The first batch of each leader epoch is retained, because recovery and followers derive the epoch's start offset from that batch, and
     // replicas truncate to that offset. A batch retained only for this reason has no producer ID, so it does not prevent the removal of a
     // transaction marker.
-    private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool startsEpoch, ByteWriter output)
+    private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool startsEpoch)
     {
         var isNeeded = producers.IsLastBatch(header) || header.NextOffset == rules.CleanableEndOffset;
         if (!isNeeded && !startsEpoch)
@@ -142,9 +120,8 @@ internal sealed class BatchCleaner(
         }
 
         var start = output.Length;
-        using var builder = new RecordBatchBuilder(output);
-        builder.Begin(isNeeded ? CreateOptions(header) : CreatePlaceholderOptions(header));
-        var size = builder.End(header.LastOffsetDelta);
+        _builder.Begin(isNeeded ? CreateOptions(header) : CreatePlaceholderOptions(header));
+        var size = _builder.End(header.LastOffsetDelta);
         BatchStamp.SetMaxTimestamp(output.At(start, size), header.TimestampType, header.MaxTimestamp);
     }
 

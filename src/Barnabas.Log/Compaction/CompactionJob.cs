@@ -43,8 +43,8 @@ public sealed class CompactionJob : IDisposable
     private readonly SegmentBatchReader _reader;
     private readonly BatchBody _body = new();
     private readonly ByteWriter _output = new(64 << 10);
-    private CleanedTransactions? _transactions;
     private Queue<Segment[]> _groups = [];
+    private AbortedRanges? _aborted;
     private BatchCleaner? _cleaner;
     private CleanedWriter? _writer;
     private int _segmentIndex;
@@ -137,8 +137,10 @@ public sealed class CompactionJob : IDisposable
     /// <summary>Adds one batch to the offset map, or advances to the next segment.</summary>
     private CompactionStep Map()
     {
-        if (_transactions is null)
+        if (_aborted is null)
         {
+            // Cleaning starts at the first segment, which can begin below both the dirty range and the log start offset.
+            _aborted = new AbortedRanges(_plan.View.GetAbortedTransactions(_sources[0].BaseOffset, _plan.FirstUncleanableOffset));
             BeginMapping();
         }
 
@@ -149,11 +151,8 @@ public sealed class CompactionJob : IDisposable
 
         BytesProcessed += _reader.Batch.Length;
         TrackMarkers(header);
-        if (header.IsControl)
-        {
-            _transactions!.MayDropMarker(header, _reader.Batch, out _);
-        }
-        else if (!_transactions!.IsAborted(header) && _body.TryLoad(_reader.Batch, header) && !TryMapRecords(header))
+
+        if (!header.IsControl && !_aborted.Contains(header) && _body.TryLoad(_reader.Batch, header) && !TryMapRecords(header))
         {
             return BeginCleaning();
         }
@@ -167,13 +166,9 @@ public sealed class CompactionJob : IDisposable
 
     private void BeginMapping()
     {
-        _transactions = CreateTransactionTracker(_plan.FirstDirtyOffset);
         var segment = _sources[_segmentIndex];
         _reader.Open(segment, segment.FindPosition(_plan.FirstDirtyOffset, segment.SizeBytes, mayRead: true));
     }
-
-    private CleanedTransactions CreateTransactionTracker(long offset) =>
-        new(_plan.View.GetAbortedTransactions(offset, _plan.FirstUncleanableOffset));
 
     private CompactionStep MapNextSegment()
     {
@@ -216,7 +211,7 @@ public sealed class CompactionJob : IDisposable
         var count = _plan.View.FindSegmentIndex(EndOffset - 1) + 1;
         _groups = SegmentGroups.Create(_plan.View, Math.Min(count, _sources.Length), _options.Config);
         var rules = new CleaningRules(EndOffset, _plan.FirstUncleanableOffset, _options.NowMs, _options.Config.DeleteRetentionMs);
-        _cleaner = new BatchCleaner(_map, CreateTransactionTracker(_sources[0].BaseOffset), _input.Producers, rules);
+        _cleaner = new BatchCleaner(new CleaningPolicy(_map, _aborted!, rules), _input.Producers, rules, _output);
         return CompactionStep.Working;
     }
 
@@ -248,9 +243,9 @@ public sealed class CompactionJob : IDisposable
 
         TrackMarkers(header);
         var start = _output.Length;
-        _cleaner!.Clean(_reader.Batch, header, _output);
+        var indexEntry = _cleaner!.Clean(_reader.Batch, header);
         BytesProcessed += _reader.Batch.Length + (_output.Length - start);
-        return _writer.TryAppend(start, _cleaner.Aborted)
+        return _writer.TryAppend(start, indexEntry)
             ? CompactionStep.Working
             : Fail($"the compacted data of the segment at offset {group[0].BaseOffset} exceeds the maximum segment size");
     }
