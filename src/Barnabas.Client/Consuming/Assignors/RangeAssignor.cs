@@ -1,8 +1,10 @@
+using ReplicaRacks = System.Collections.Generic.IReadOnlyList<System.Collections.Generic.IReadOnlyCollection<string>>;
+
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
 /// Splits each topic into one range per subscriber; the first ranges take the remainder. Co-partitioned topics therefore share their
-/// consumers. If racks differ, members first receive partitions with a replica in their rack, up to their quota. Stateless.
+/// consumers. If racks matter, members first take partitions with a replica in their rack, as far as balance allows. Stateless.
 /// </summary>
 internal sealed class RangeAssignor : Assignor
 {
@@ -10,60 +12,56 @@ internal sealed class RangeAssignor : Assignor
 
     public override List<TopicPartition>[] Assign(AssignorInput group)
     {
-        var topics = CreateTopics(group);
-        var coPartitioned = topics.GroupBy(topic => (topic.Racks.Count, string.Join(',', topic.Members)));
-        foreach (var topicGroup in coPartitioned.Where(each => each.Any(topic => topic.RacksMatter)))
-        {
-            AssignRackLocal([.. topicGroup]);
-        }
+        List<TopicPartition>[] assignment = [.. group.Members.Select(_ => new List<TopicPartition>())];
+        var subscribers = group.GetMemberOrder()
+            .SelectMany(member => group.Members[member].Topics.Distinct().Select(topic => (Topic: topic, Member: member)))
+            .Where(subscription => group.Topics.ContainsKey(subscription.Topic))
+            .ToLookup(subscription => subscription.Topic, subscription => subscription.Member);
 
-        var assigned = group.Members.Select(_ => new List<TopicPartition>()).ToArray();
-        foreach (var topic in topics)
+        // Co-partitioned topics share one decision about each partition number.
+        foreach (var topics in subscribers.GroupBy(topic => (group.Topics[topic.Key].Count, string.Join(',', topic))))
         {
-            topic.FillRanges();
-            for (var partition = 0; partition < topic.Owners.Length; partition++)
+            int[] members = [.. topics.First()];
+            var owners = ChooseOwners(
+                [.. members.Select(member => group.Members[member].Rack)], [.. topics.Select(topic => group.Topics[topic.Key])]);
+            foreach (var topic in topics)
             {
-                assigned[topic.Owners[partition]].Add(new TopicPartition(topic.Name, partition));
-            }
-        }
-
-        return assigned;
-    }
-
-    private static List<RangeTopic> CreateTopics(AssignorInput group)
-    {
-        var members = new SortedDictionary<string, List<int>>(StringComparer.Ordinal);
-        foreach (var member in group.GetMemberOrder())
-        {
-            foreach (var topic in group.Members[member].Topics.Distinct().Where(group.Topics.ContainsKey))
-            {
-                if (!members.TryGetValue(topic, out var subscribers))
+                for (var partition = 0; partition < owners.Length; partition++)
                 {
-                    members[topic] = subscribers = [];
+                    assignment[members[owners[partition]]].Add(new TopicPartition(topic.Key, partition));
                 }
-
-                subscribers.Add(member);
             }
         }
 
-        return [.. members.Select(topic => new RangeTopic(
-            topic.Key, group.Topics[topic.Key], topic.Value, [.. topic.Value.Select(member => group.Members[member].Rack)]))];
+        Array.ForEach(assignment, partitions => partitions.Sort());
+        return assignment;
     }
 
-    /// <summary>
-    /// Assigns partitions to members in a rack that has a replica. Topics with the same partition count and subscribers are assigned
-    /// together: a member receives a partition number only if that partition is rack-local in every topic.
-    /// </summary>
-    private static void AssignRackLocal(List<RangeTopic> topics)
+    // Returns an index into the member racks for each partition number.
+    private static int[] ChooseOwners(string?[] memberRacks, ReplicaRacks[] topics)
     {
-        var (partitions, subscribers) = (topics[0].Owners.Length, topics[0].Members.Count);
-        for (var i = 0; i < partitions * subscribers; i++)
+        var (members, partitions) = (memberRacks.Length, topics[0].Count);
+        var owners = new BalancedOwners(members, partitions);
+        HashSet<string> racks = [.. memberRacks.OfType<string>()];
+        if (racks.Count > 0 && Array.Exists(topics, topic => topic.Any(racks.Overlaps) && HasDifferentRacks(topic)))
         {
-            var (partition, subscriber) = topics.Count == 1 ? (i % partitions, i / partitions) : (i / subscribers, i % subscribers);
-            if (topics.TrueForAll(topic => topic.IsRackLocalCandidate(partition, subscriber)))
+            HashSet<string>[] localRacks = [.. Enumerable.Range(0, partitions).Select(partition => GetCommonRacks(topics, partition))];
+            for (var rank = 0L; rank < (long)members * partitions; rank++)
             {
-                topics.ForEach(topic => topic.Assign(partition, subscriber));
+                // These two orders give the Java client's result, so the assignment does not depend on which client leads the group.
+                var (member, partition) = topics.Length == 1 ? (rank / partitions, rank % partitions) : (rank % members, rank / members);
+                if (memberRacks[member] is not { } rack || localRacks[partition].Contains(rack))
+                {
+                    owners.Offer((int)member, (int)partition);
+                }
             }
         }
+
+        return owners.Complete();
     }
+
+    private static bool HasDifferentRacks(ReplicaRacks topic) => !topic.All(topic[0].ToHashSet().SetEquals);
+
+    private static HashSet<string> GetCommonRacks(ReplicaRacks[] topics, int partition) =>
+        [.. topics[0][partition].Where(rack => Array.TrueForAll(topics, topic => topic[partition].Contains(rack)))];
 }
