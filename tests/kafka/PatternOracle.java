@@ -4,7 +4,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Writes one line for each line of a file of patterns: RE2/J's error, or a 1 or 0 for each name, depending on whether it matches.
+ * Writes one line for each line of a file of patterns: "rejected", or a 1 or 0 for each name, depending on whether it matches.
  * The arguments are the input file, the output file, and the names separated by spaces.
  */
 public class PatternOracle {
@@ -17,7 +17,7 @@ public class PatternOracle {
                     results.append(pattern.matches(name) ? '1' : '0');
                 }
             } catch (PatternSyntaxException invalid) {
-                results.append(invalid.getDescription());
+                results.append("rejected");
             }
 
             results.append('\n');

@@ -156,7 +156,7 @@ public sealed class ConsumerGroupTests
         Assert.Equal("2", _fixture.ConsumerHeartbeat("g", "m1", 2, null).Summarize());
         Assert.Equal("3 [a 0 1 2 3; bb 0 1; bbb 0]", _fixture.ConsumerHeartbeat("g", "m1", 2, null).Summarize("a", "bb", "bbb"));
         Assert.StartsWith(
-            "InvalidRegularExpression: SubscribedTopicRegex `(` is not a valid regular expression: missing closing ).",
+            "InvalidRegularExpression: Cannot subscribe to the pattern '(': a group is not closed; add ')'",
             RegexHeartbeat("m2", 0, "(").Summarize());
         _fixture.ConsumerHeartbeat("g", "m1", -1, null);
         Assert.Equal(1, _fixture.Log.Records.Count(record => record is ConsumerPatternRecord { IsTombstone: true }));

@@ -9,34 +9,44 @@ namespace Barnabas.Tests.Cluster.Groups;
 public sealed class TopicPatternTests
 {
     [Theory]
-    [InlineData("[", "missing closing ]")]
-    [InlineData("[a", "missing closing ]")]
-    [InlineData("(", "missing closing )")]
-    [InlineData("(a", "missing closing )")]
-    [InlineData("a)", "regexp/syntax: internal error")]
-    [InlineData("a{1,2000}", "invalid repeat count")]
-    [InlineData("x{1001}", "invalid repeat count")]
-    [InlineData("(?:(?:||||||||||){1000}){99}", "invalid repeat count")]
-    [InlineData("(?:(?:a*(?)*(?)*(?)*){1000}){49}", "invalid repeat count")]
-    [InlineData("a{3,2}", "invalid repeat count")]
-    [InlineData("(?=a)", "invalid or unsupported Perl syntax")]
-    [InlineData("(?>a)", "invalid or unsupported Perl syntax")]
-    [InlineData("(?#c)", "invalid or unsupported Perl syntax")]
-    [InlineData("(?i", "invalid or unsupported Perl syntax")]
-    [InlineData("(?x)a", "invalid or unsupported Perl syntax")]
-    [InlineData("a**", "invalid nested repetition operator")]
-    [InlineData("a++", "invalid nested repetition operator")]
-    [InlineData("a{2}{3}", "invalid nested repetition operator")]
-    [InlineData("*a", "missing argument to repetition operator")]
-    [InlineData("{2}", "missing argument to repetition operator")]
-    [InlineData("{+", "invalid nested repetition operator")]
-    [InlineData("[b-a]", "invalid character class range")]
-    [InlineData(@"\p{IsGreek}", "invalid character class range")]
-    [InlineData(@"\p{Foo}", "invalid character class range")]
-    [InlineData("[[:foo:]]", "invalid character class range")]
-    [InlineData(@"\", "trailing backslash at end of expression")]
-    [InlineData("(?P<n>a)(?P<n>b)", "duplicate capture group name")]
-    public void Invalid_pattern_is_rejected_with_the_RE2J_message(string pattern, string expectedError) =>
+    [InlineData("[", PatternErrors.UnclosedSet)]
+    [InlineData("[a", PatternErrors.UnclosedSet)]
+    [InlineData("(", PatternErrors.UnclosedGroup)]
+    [InlineData("(a", PatternErrors.UnclosedGroup)]
+    [InlineData("a)", PatternErrors.UnopenedGroup)]
+    [InlineData("a{1,2000}", PatternErrors.CountTooLarge)]
+    [InlineData("x{1001}", PatternErrors.CountTooLarge)]
+    [InlineData("(?:(?:||||||||||){1000}){99}", PatternErrors.TooLarge)]
+    [InlineData("(?:(?:a*(?)*(?)*(?)*){1000}){49}", PatternErrors.TooLarge)]
+    [InlineData("a{3,2}", PatternErrors.DescendingCounts)]
+    [InlineData("(?=a)", PatternErrors.GroupOptions)]
+    [InlineData("(?>a)", PatternErrors.GroupOptions)]
+    [InlineData("(?#c)", PatternErrors.GroupOptions)]
+    [InlineData("(?i", PatternErrors.GroupOptions)]
+    [InlineData("(?x)a", PatternErrors.GroupOptions)]
+    [InlineData("a**", PatternErrors.AdjacentRepetitions)]
+    [InlineData("a++", PatternErrors.AdjacentRepetitions)]
+    [InlineData("a{2}{3}", PatternErrors.AdjacentRepetitions)]
+    [InlineData("*a", PatternErrors.NothingToRepeat)]
+    [InlineData("{2}", PatternErrors.NothingToRepeat)]
+    [InlineData("{+", PatternErrors.AdjacentRepetitions)]
+    [InlineData("[b-a]", PatternErrors.DescendingRange)]
+    [InlineData(@"\p{IsGreek}", PatternErrors.UnicodeClass)]
+    [InlineData(@"\p{Foo}", PatternErrors.UnicodeClass)]
+    [InlineData("[[:foo:]]", PatternErrors.PosixClass)]
+    [InlineData(@"\", PatternErrors.UnfinishedEscape)]
+    [InlineData("(?P<n>a)(?P<n>b)", PatternErrors.ReusedGroupName)]
+    [InlineData("(?<a-b>c)", PatternErrors.GroupName)]
+    [InlineData("{1001}", PatternErrors.CountTooLarge)]
+    [InlineData("a*{3,2}", PatternErrors.DescendingCounts)]
+    [InlineData("a{1,99999999999999999999}", PatternErrors.CountTooLarge)]
+    [InlineData(@"\x6", PatternErrors.HexEscape)]
+    [InlineData(@"\x{}", PatternErrors.HexEscape)]
+    [InlineData(@"\x{61", PatternErrors.HexEscape)]
+    [InlineData(@"\x{110000}", PatternErrors.HexEscape)]
+    [InlineData(@"\x{FFFFFFFF}", PatternErrors.HexEscape)]
+    [InlineData(@"\x{100000061}", PatternErrors.HexEscape)]
+    public void Invalid_pattern_is_rejected_with_its_fault_and_remedy(string pattern, string expectedError) =>
         Assert.Equal(expectedError, TopicPattern.Validate(pattern));
 
     [Fact]
@@ -44,7 +54,7 @@ public sealed class TopicPatternTests
     {
         foreach (var escape in "1 8 C Z h R X G e cA u0041 k<n> y".Split(' '))
         {
-            Assert.Equal("invalid escape sequence", TopicPattern.Validate('\\' + escape));
+            Assert.Equal(PatternErrors.UnknownEscape, TopicPattern.Validate('\\' + escape));
         }
     }
 
@@ -117,11 +127,11 @@ public sealed class TopicPatternTests
 
     [Fact]
     public void Operators_that_flags_separate_cannot_exhaust_the_stack() =>
-        Assert.Equal("expression nests too deeply", TopicPattern.Validate("a" + string.Concat(Enumerable.Repeat("*(?)", 8_000))));
+        Assert.Equal(PatternErrors.TooDeep, TopicPattern.Validate("a" + string.Concat(Enumerable.Repeat("*(?)", 8_000))));
 
     [PeerFact(Need.Kafka)]
     [Trait("Category", "Slow")]
-    public void Generated_patterns_have_the_errors_and_matches_of_RE2J()
+    public void Generated_patterns_are_rejected_and_matched_as_by_RE2J()
     {
         using var folder = new TempFolder();
         var random = new Random(1);
@@ -135,7 +145,9 @@ public sealed class TopicPatternTests
         ]);
         java.WaitForExit();
         var expected = File.ReadAllLines(folder.At("results"));
-        Assert.Equal(patterns.Zip(expected), patterns.Select(pattern => (pattern, TopicPattern.Validate(pattern) ?? Match(pattern))));
+        Assert.Equal(patterns.Zip(expected), patterns.Select(pattern => (pattern, Describe(pattern))));
+
+        static string Describe(string pattern) => TopicPattern.Validate(pattern) is { Length: > 0 } ? "rejected" : Match(pattern);
 
         static string Match(string pattern)
         {
@@ -162,6 +174,16 @@ public sealed class TopicPatternTests
     [Fact]
     public void Non_ASCII_characters_match_as_literals_and_wildcards() => Assert.Equal(
         "é é😀 x", string.Join(' ', TopicPattern.Compile(@"é.+|[^y]{1}|\x{D800}").Match(["é", "é😀", "x", "y", "àx"])));
+
+    [Theory, InlineData(0xD800), InlineData(0xDFFF)]
+    public void Escaped_lone_surrogate_is_the_replacement_character(int surrogate)
+    {
+        var escape = $@"\{(char)surrogate}";
+        Assert.Equal("\uFFFD", Assert.Single(TopicPattern.Compile(escape).Match(["\uFFFD", "a", escape[1..]])));
+        Assert.Equal("\uFFFDa", Assert.Single(TopicPattern.Compile(escape + "a").Match(["\uFFFD", "\uFFFDa"])));
+        Assert.Null(TopicPattern.Validate($"[\uFFFD-{escape}]"));
+        Assert.Equal(PatternErrors.DescendingRange, TopicPattern.Validate($"[\uFFFE-{escape}]"));
+    }
 
     [Fact]
     public void Pathological_patterns_run_quickly_or_are_rejected()

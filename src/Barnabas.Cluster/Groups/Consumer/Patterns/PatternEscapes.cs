@@ -1,9 +1,31 @@
+using System.Globalization;
+
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>Parses RE2/J escape sequences. Stateless.</summary>
 internal static class PatternEscapes
 {
-    private const int LargestRune = 0x10FFFF;
+    private const string OctalDigits = "01234567", HexDigits = "0123456789abcdefABCDEF";
+    private const string ControlLetters = "atnvfr", ControlCharacters = "\a\t\n\v\f\r";
+    private const int MaxCodePoint = 0x10FFFF;
+
+    /// <summary>Consumes an escape that stands for one code point, starting at its backslash.</summary>
+    public static int TakeCodePoint(PatternReader reader)
+    {
+        reader.Take();
+        if (!char.IsAsciiLetterOrDigit(reader.Peek))
+        {
+            return reader.AtEnd ? throw new PatternException(PatternErrors.UnfinishedEscape) : reader.TakeRune();
+        }
+
+        if (ControlLetters.IndexOf(reader.Peek, StringComparison.Ordinal) is >= 0 and var control)
+        {
+            reader.Take();
+            return ControlCharacters[control];
+        }
+
+        return reader.TryTake('x') ? TakeHex(reader) : TakeOctal(reader);
+    }
 
     /// <summary>Consumes a class such as <c>\d</c> or <c>\p{Greek}</c>. Returns null, without consuming, for anything else.</summary>
     public static PatternClass? TryTakeClass(PatternReader reader, bool ignoresCase)
@@ -29,53 +51,28 @@ internal static class PatternEscapes
         return reader.TryTake(@"\P") ? Named(reader, isNegated: true, ignoresCase) : null;
     }
 
-    /// <summary>Consumes an escaped character.</summary>
-    public static int TakeCharacter(PatternReader reader)
+    private static int TakeOctal(PatternReader reader) => reader.TakeAny(OctalDigits, 3) is (['0'] or { Length: > 1 }) and var digits
+        ? Convert.ToInt32(digits.ToString(), 8)
+        : throw new PatternException(PatternErrors.UnknownEscape);
+
+    private static int TakeHex(PatternReader reader)
     {
-        reader.Take();
-        if (reader.AtEnd)
-        {
-            throw new PatternException("trailing backslash at end of expression");
-        }
-
-        var c = reader.TakeRune();
-        switch (c)
-        {
-            case >= '1' and <= '7' when reader.Peek is < '0' or > '7':
-                throw Invalid();
-            case >= '0' and <= '7':
-                return Octal(reader, c - '0');
-            case 'x':
-                return Hexadecimal(reader);
-            case 'a':
-                return '\a';
-            case 'f':
-                return '\f';
-            case 'n':
-                return '\n';
-            case 'r':
-                return '\r';
-            case 't':
-                return '\t';
-            case 'v':
-                return '\v';
-            default:
-                // Any character may be escaped, except the ASCII letters and digits other than those above.
-                return c >= 128 || !char.IsAsciiLetterOrDigit((char)c) ? c : throw Invalid();
-        }
+        var hasBraces = reader.TryTake('{');
+        var digits = reader.TakeAny(HexDigits, hasBraces ? int.MaxValue : 2);
+        var isComplete = hasBraces ? reader.TryTake('}') : digits.Length == 2;
+        var isNumber = uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value);
+        return isComplete && isNumber && value <= MaxCodePoint ? (int)value : throw new PatternException(PatternErrors.HexEscape);
     }
-
-    private static PatternException Invalid() => new("invalid escape sequence");
 
     private static PatternClass Named(PatternReader reader, bool isNegated, bool ignoresCase)
     {
         if (reader.AtEnd)
         {
-            throw new PatternException("invalid character class range");
+            throw new PatternException(PatternErrors.UnicodeClass);
         }
 
         var name = reader.TryTake('{')
-            ? reader.TakeUntilRequired('}', "invalid character class range")
+            ? reader.TakeUntilRequired('}', PatternErrors.UnicodeClass)
             : char.ConvertFromUtf32(reader.TakeRune());
         if (name.StartsWith('^'))
         {
@@ -83,41 +80,7 @@ internal static class PatternEscapes
             name = name[1..];
         }
 
-        var set = PatternClass.Unicode(name, ignoresCase) ?? throw new PatternException("invalid character class range");
+        var set = PatternClass.Unicode(name, ignoresCase) ?? throw new PatternException(PatternErrors.UnicodeClass);
         return isNegated ? ~set : set;
     }
-
-    private static int Octal(PatternReader reader, int value)
-    {
-        for (var i = 0; i < 2 && reader.Peek is >= '0' and <= '7'; i++)
-        {
-            value = (value * 8) + reader.Take() - '0';
-        }
-
-        return value;
-    }
-
-    private static int Hexadecimal(PatternReader reader)
-    {
-        if (!reader.TryTake('{'))
-        {
-            var high = Digit(reader);
-            return (high * 16) + Digit(reader);
-        }
-
-        var value = Digit(reader);
-        while (!reader.TryTake('}'))
-        {
-            value = (value * 16) + Digit(reader);
-            if (value > LargestRune)
-            {
-                throw Invalid();
-            }
-        }
-
-        return value;
-    }
-
-    private static int Digit(PatternReader reader) =>
-        !reader.AtEnd && char.IsAsciiHexDigit(reader.Peek) ? Convert.ToInt32(reader.Take().ToString(), 16) : throw Invalid();
 }

@@ -9,8 +9,6 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// </summary>
 internal sealed class PatternParser
 {
-    private const int MaxRepeat = 1_000;
-
     // The limits on an expression's size with repetitions expanded, and on its nesting depth.
     private const long MaxSize = 100_000;
     private const int MaxDepth = 500;
@@ -37,7 +35,7 @@ internal sealed class PatternParser
     {
         var parser = new PatternParser(expression);
         var parsed = parser.Alternatives();
-        return parser._reader.AtEnd ? parsed : throw new PatternException("regexp/syntax: internal error");
+        return parser._reader.AtEnd ? parsed : throw new PatternException(PatternErrors.UnopenedGroup);
     }
 
     // Parses up to the end or a closing parenthesis, and returns the expanded size as well.
@@ -55,7 +53,7 @@ internal sealed class PatternParser
                 parts.Clear();
                 size = Limited(size + 1);
             }
-            else if (_reader.TakeRepetition(MaxRepeat) is { } repetition)
+            else if (PatternRepetition.TryTake(_reader) is { } repetition)
             {
                 // An operator applies to the last part, even if flags or an empty quotation lie between them.
                 EndOperator(parts.Count > 0);
@@ -94,7 +92,7 @@ internal sealed class PatternParser
         if (_reader.TryTake('{'))
         {
             // RE2/J treats a brace that starts no count as a literal, but allows no operator after it.
-            return _reader.TakeRepetition(MaxRepeat) is null ? [(Literal('{'), 1)] : throw NestedRepetition();
+            return PatternRepetition.TryTake(_reader) is null ? [(Literal('{'), 1)] : throw NestedRepetition();
         }
 
         var atom = Atom();
@@ -137,7 +135,7 @@ internal sealed class PatternParser
 
         return PatternEscapes.TryTakeClass(_reader, _ignoresCase) is { } set
             ? new PatternNode.Character(set)
-            : Literal(PatternEscapes.TakeCharacter(_reader));
+            : Literal(PatternEscapes.TakeCodePoint(_reader));
     }
 
     private (PatternNode Node, long Size) Group()
@@ -145,7 +143,7 @@ internal sealed class PatternParser
         _reader.Take();
         if (++_depth > MaxDepth)
         {
-            throw new PatternException("expression nests too deeply");
+            throw new PatternException(PatternErrors.TooDeep);
         }
 
         var flags = (_ignoresCase, _dotAll, _multiline);
@@ -159,7 +157,7 @@ internal sealed class PatternParser
         var (node, size) = Alternatives();
         if (!_reader.TryTake(')'))
         {
-            throw new PatternException("missing closing )");
+            throw new PatternException(PatternErrors.UnclosedGroup);
         }
 
         _depth--;
@@ -172,13 +170,13 @@ internal sealed class PatternParser
     {
         if (_reader.TryTake("P<") || _reader.TryTake('<'))
         {
-            var name = _reader.TakeUntilRequired('>', "invalid named capture");
+            var name = _reader.TakeUntilRequired('>', PatternErrors.GroupName);
             if (name.Length == 0 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'))
             {
-                throw new PatternException("invalid named capture");
+                throw new PatternException(PatternErrors.GroupName);
             }
 
-            return _names.Add(name) ? true : throw new PatternException("duplicate capture group name");
+            return _names.Add(name) ? true : throw new PatternException(PatternErrors.ReusedGroupName);
         }
 
         var (isOn, isEmpty) = (true, true);
@@ -206,11 +204,11 @@ internal sealed class PatternParser
                 case ')' when isOn || !isEmpty:
                     return false;
                 default:
-                    throw new PatternException("invalid or unsupported Perl syntax");
+                    throw new PatternException(PatternErrors.GroupOptions);
             }
         }
 
-        throw new PatternException("invalid or unsupported Perl syntax");
+        throw new PatternException(PatternErrors.GroupOptions);
     }
 
     // Completes a repetition operator, whose only permitted suffix is the question mark that makes it lazy.
@@ -218,11 +216,11 @@ internal sealed class PatternParser
     {
         if (!hasArgument)
         {
-            throw new PatternException("missing argument to repetition operator");
+            throw new PatternException(PatternErrors.NothingToRepeat);
         }
 
         _reader.TryTake('?');
-        if (_reader.TakeRepetition(MaxRepeat) is not null)
+        if (PatternRepetition.TryTake(_reader) is not null)
         {
             throw NestedRepetition();
         }
@@ -233,13 +231,13 @@ internal sealed class PatternParser
     {
         if (argument is PatternNode.Repeat && ++_stackedRepetitions > MaxDepth)
         {
-            throw new PatternException("expression nests too deeply");
+            throw new PatternException(PatternErrors.TooDeep);
         }
     }
 
-    private static PatternException NestedRepetition() => new("invalid nested repetition operator");
+    private static PatternException NestedRepetition() => new(PatternErrors.AdjacentRepetitions);
 
-    private static long Limited(long size) => size <= MaxSize ? size : throw new PatternException("invalid repeat count");
+    private static long Limited(long size) => size <= MaxSize ? size : throw new PatternException(PatternErrors.TooLarge);
 
     private PatternNode Literal(int rune)
     {

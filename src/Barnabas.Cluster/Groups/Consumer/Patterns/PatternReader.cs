@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
@@ -6,6 +5,7 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// <summary>Reads the text of a regular expression from left to right. Owned by one parse.</summary>
 internal sealed class PatternReader(string text)
 {
+    private readonly int _lastPosixEnd = text.LastIndexOf(":]", StringComparison.Ordinal);
     private int _position;
 
     public bool AtEnd => _position >= text.Length;
@@ -13,7 +13,37 @@ internal sealed class PatternReader(string text)
     /// <summary>The next character, or 0 at the end.</summary>
     public char Peek => AtEnd ? '\0' : text[_position];
 
+    /// <summary>Whether the remaining text starts with <c>[:</c>, and contains <c>:]</c>.</summary>
+    public bool IsAtPosixClass => _position < _lastPosixEnd && Rest is ['[', ':', ..];
+
+    private ReadOnlySpan<char> Rest => text.AsSpan(_position);
+
     public char Take() => text[_position++];
+
+    public void Skip(int count) => _position += count;
+
+    /// <summary>Consumes and returns as many characters of an alphabet as follow, up to a limit.</summary>
+    public ReadOnlySpan<char> TakeAny(string alphabet, int maxLength)
+    {
+        var taken = GetPrefix(Rest[..Math.Min(maxLength, Rest.Length)], alphabet);
+        Skip(taken.Length);
+        return taken;
+    }
+
+    /// <summary>
+    /// Returns the text between the braces that start here, if it has only characters of an alphabet, and otherwise nothing. The search
+    /// stops at the first other character, so that many unclosed braces take linear time.
+    /// </summary>
+    public ReadOnlySpan<char> PeekInBraces(string alphabet)
+    {
+        if (Peek != '{')
+        {
+            return [];
+        }
+
+        var content = GetPrefix(Rest[1..], alphabet);
+        return Rest[(content.Length + 1)..] is ['}', ..] ? content : [];
+    }
 
     /// <summary>Consumes one code point.</summary>
     public int TakeRune()
@@ -67,62 +97,6 @@ internal sealed class PatternReader(string text)
         return TakeUntil(end.ToString());
     }
 
-    /// <summary>Returns whether the remaining text starts with one string, and contains another after its first character.</summary>
-    public bool IsAtDelimited(string start, string end) => text.AsSpan(_position).StartsWith(start, StringComparison.Ordinal)
-        && text.AsSpan(_position + 1).Contains(end, StringComparison.Ordinal);
-
-    /// <summary>Consumes a repetition operator. Returns null, without consuming, if there is none.</summary>
-    public (int Min, int? Max)? TakeRepetition(int maxRepeat)
-    {
-        if (Peek is '*' or '+' or '?')
-        {
-            var sign = Take();
-            return (sign == '+' ? 1 : 0, sign == '?' ? 1 : null);
-        }
-
-        var start = _position;
-        if (!TryTake('{') || TakeNumber() is not { } min)
-        {
-            // A brace that does not start a count is a literal.
-            _position = start;
-            return null;
-        }
-
-        int? max = min;
-        if (TryTake(','))
-        {
-            max = Peek == '}' ? null : TakeNumber() ?? -1;
-        }
-
-        if (max == -1 || !TryTake('}'))
-        {
-            _position = start;
-            return null;
-        }
-
-        if (min > maxRepeat || max > maxRepeat || min > max)
-        {
-            throw new PatternException("invalid repeat count");
-        }
-
-        return (min, max);
-    }
-
-    // Consumes digits without a leading zero. A very large number saturates.
-    private int? TakeNumber()
-    {
-        var start = _position;
-        while (char.IsAsciiDigit(Peek))
-        {
-            _position++;
-        }
-
-        var digits = text[start.._position];
-        if (digits.Length == 0 || (digits.Length > 1 && digits[0] == '0'))
-        {
-            return null;
-        }
-
-        return digits.Length > 8 ? int.MaxValue : int.Parse(digits, CultureInfo.InvariantCulture);
-    }
+    private static ReadOnlySpan<char> GetPrefix(ReadOnlySpan<char> source, string alphabet) =>
+        source.IndexOfAnyExcept(alphabet) is >= 0 and var end ? source[..end] : source;
 }

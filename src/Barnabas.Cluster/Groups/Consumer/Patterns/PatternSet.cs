@@ -30,7 +30,7 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
     // A hyphen that follows a complete item, as in [a-z0-9-_], is an ordinary character.
     private PatternClass Item()
     {
-        if (reader.IsAtDelimited("[:", ":]"))
+        if (reader.IsAtPosixClass)
         {
             return Posix();
         }
@@ -47,21 +47,19 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
             high = reader.AtEnd ? throw Unclosed() : Character();
         }
 
-        return high < low ? throw InvalidRange() : PatternClass.Range(low, high, ignoresCase);
+        return high < low ? throw new PatternException(PatternErrors.DescendingRange) : PatternClass.Range(low, high, ignoresCase);
     }
 
     private PatternClass Posix()
     {
         reader.TryTake("[:");
         var isNegated = reader.TryTake('^');
-        var set = PatternClass.Posix(reader.TakeUntil(":]")) ?? throw InvalidRange();
+        var set = PatternClass.Posix(reader.TakeUntil(":]")) ?? throw new PatternException(PatternErrors.PosixClass);
         set = ignoresCase ? set.IgnoreCase() : set;
         return isNegated ? ~set : set;
     }
 
-    private int Character() => reader.Peek == '\\' ? PatternEscapes.TakeCharacter(reader) : reader.TakeRune();
+    private int Character() => reader.Peek == '\\' ? PatternEscapes.TakeCodePoint(reader) : reader.TakeRune();
 
-    private static PatternException Unclosed() => new("missing closing ]");
-
-    private static PatternException InvalidRange() => new("invalid character class range");
+    private static PatternException Unclosed() => new(PatternErrors.UnclosedSet);
 }

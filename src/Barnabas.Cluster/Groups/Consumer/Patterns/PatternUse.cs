@@ -15,8 +15,7 @@ internal static class PatternUse
         }
 
         return TopicPattern.Validate(after.Pattern) is { } error
-            ? new GroupError(
-                ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{after.Pattern}` is not a valid regular expression: {error}.")
+            ? new GroupError(ErrorCode.InvalidRegularExpression, $"Cannot subscribe to the pattern '{after.Pattern}': {error}.")
             : null;
     }
 

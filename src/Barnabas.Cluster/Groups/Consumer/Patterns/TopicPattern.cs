@@ -15,7 +15,7 @@ public sealed class TopicPattern
     /// <summary>The maximum number of steps per character of a name.</summary>
     public long Size { get; }
 
-    /// <summary>Returns RE2/J's error message for an invalid expression, or null if it is valid.</summary>
+    /// <summary>Returns what is wrong with an expression and how to correct it, or null if it is valid.</summary>
     public static string? Validate(string expression)
     {
         try
