@@ -4,7 +4,6 @@ using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Raft;
 using Barnabas.Simulation.Replicas;
 using Barnabas.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation;
 

@@ -1,6 +1,5 @@
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation;
 

@@ -1,16 +1,31 @@
 namespace Barnabas.Shared;
 
-/// <summary>Locates the repository for tests. Stateless.</summary>
+/// <summary>Locates the repository for tests. Safe for any thread.</summary>
 public static class Checkout
 {
+    private static readonly Lazy<string> BuiltProgram = new(BuildProgram);
+
     /// <summary>The folder that contains Barnabas.slnx.</summary>
     public static string Root { get; } = FindRoot();
 
-    /// <summary>The executable that <c>./barnabas</c> builds. It may be missing when tests run without <c>./test</c>.</summary>
-    public static string Program { get; } = Path.Combine(Root, "artifacts", "barnabas", "barnabas");
+    /// <summary>The up-to-date executable. Outside <c>./test</c>, the first use builds it or fails the test.</summary>
+    public static string Program => BuiltProgram.Value;
+
+    /// <summary>The path at which <c>./barnabas</c> builds the executable.</summary>
+    internal static string ProgramPath => At("artifacts/barnabas/barnabas");
 
     /// <summary>Resolves a path with forward slashes relative to <see cref="Root"/>.</summary>
     public static string At(string relative) => Path.Combine(Root, relative.Replace('/', Path.DirectorySeparatorChar));
+
+    private static string BuildProgram()
+    {
+        if (Environment.GetEnvironmentVariable("BARNABAS_PROGRAM") is null)
+        {
+            Command.Run(At("barnabas"), ["version"], limit: TimeSpan.FromMinutes(15)).Succeeded();
+        }
+
+        return ProgramPath;
+    }
 
     private static string FindRoot()
     {

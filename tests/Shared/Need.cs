@@ -27,9 +27,6 @@ public enum Need
     /// <summary>Permission to mount an overlay file system, as containers use, on a temporary folder.</summary>
     Overlay,
 
-    /// <summary>The built executable. <c>./barnabas version</c> builds it.</summary>
-    Program,
-
     /// <summary>The executable, built with Native AOT.</summary>
     NativeProgram,
 
@@ -136,12 +133,11 @@ public static class Needs
     }
 
     /// <summary>Skips the running test unless the need is met.</summary>
-    /// <exception cref="MissingNeedException">The need is not met.</exception>
     public static void Require(Need need)
     {
         if (GetSkipReason([need]) is { } reason)
         {
-            throw new MissingNeedException(reason);
+            Assert.Skip(reason);
         }
     }
 
@@ -165,8 +161,7 @@ public static class Needs
         Need.SchedulerStatistics => File.Exists("/proc/thread-self/schedstat"),
         Need.Root => Environment.IsPrivilegedProcess,
         Need.Overlay => CanOverlay.Value,
-        Need.Program => File.Exists(Checkout.Program),
-        Need.NativeProgram => File.Exists(Checkout.Program) && !File.Exists(Checkout.Program + ".dll"),
+        Need.NativeProgram => File.Exists(Checkout.ProgramPath) && !File.Exists(Checkout.ProgramPath + ".dll"),
         Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
         Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
         Need.KafkaStreams => IsMet(Need.Kafka) && ApacheKafka.HasStreams,
@@ -205,7 +200,6 @@ public static class Needs
         Need.SchedulerStatistics => "needs a Linux kernel that provides /proc/thread-self/schedstat",
         Need.Root => "needs root: sudo ./test",
         Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
-        Need.Program => "needs the built executable: ./barnabas version",
         Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
         Need.Kafka or Need.KafkaStreams =>
             "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",

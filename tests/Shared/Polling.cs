@@ -8,13 +8,11 @@ namespace Barnabas.Shared;
 /// </summary>
 internal static class Polling
 {
-    /// <summary>The timeout of every wait. It is far longer than a slow host needs.</summary>
-#if BLACK_BOX
-    // Under parallel tests, a process may get a tenth of a core, and Kafka needs several CPU seconds to start.
-    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
-#else
-    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
-#endif
+    /// <summary>
+    /// The timeout of every wait, which is far longer than a slow host needs. In the black-box tests, a process may get a tenth of a core,
+    /// and Kafka needs several CPU seconds to start.
+    /// </summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(AppContext.TryGetSwitch("Barnabas.BlackBoxTests", out _) ? 5 : 1);
 
     /// <summary>Blocks until a condition is true. Pass a limit only for unusually long work.</summary>
     public static void Until(

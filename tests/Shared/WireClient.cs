@@ -1,60 +1,45 @@
-using System.Buffers.Binary;
-using System.Net;
-using System.Net.Sockets;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 
 namespace Barnabas.Shared;
 
-/// <summary>A blocking connection to a broker on loopback that sends one request at a time. Not thread-safe.</summary>
-public sealed class WireClient : IDisposable
+/// <summary>
+/// Sends and receives messages over one blocking connection, with pipelining. Not thread-safe. If the broker closes or resets the
+/// connection, the result is an <see cref="EndOfStreamException"/> or a <see cref="System.Net.Sockets.SocketException"/>.
+/// </summary>
+public sealed class WireClient(int port, int timeoutMs = 60_000) : IDisposable
 {
-    private const int TimeoutMs = 60_000;
+    private readonly RawConnection connection = new(port, timeoutMs);
+    private int sent;
+    private int received;
 
-    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
-    {
-        NoDelay = true, ReceiveTimeout = TimeoutMs, SendTimeout = TimeoutMs,
-    };
+    /// <summary>HOST:PORT of the broker.</summary>
+    public string Address => $"127.0.0.1:{port}";
 
-    private int _correlationId;
-
-    /// <summary>Connects to the broker at <paramref name="port"/>.</summary>
-    public WireClient(int port) => _socket.Connect(IPAddress.Loopback, port);
-
-    /// <summary>
-    /// Sends a request and waits for its response. Throws EndOfStreamException if the broker closes the connection instead.
-    /// </summary>
-    public TResponse Call<TResponse>(IMessage request, short version)
-        where TResponse : IMessage<TResponse>
+    /// <summary>Sends a request without waiting. Responses arrive in request order.</summary>
+    public void Send(IMessage request, short version)
     {
         using var writer = new ByteWriter();
-        writer.WriteInt32(0);
-        FrameCodec.WriteRequest(writer, request, version, ++_correlationId, "tests");
-        BinaryPrimitives.WriteInt32BigEndian(writer.At(0, 4), writer.Length - 4);
-        Send(writer.Written);
-        return FrameCodec.DecodeResponse<TResponse>(Receive(BinaryPrimitives.ReadInt32BigEndian(Receive(4))), version, out _);
+        FrameCodec.WriteRequest(writer, request, version, sent++, "tests");
+        connection.SendFrame(writer.Written);
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _socket.Dispose();
-
-    private void Send(ReadOnlySpan<byte> bytes)
+    /// <summary>Reads the response to the oldest pending request.</summary>
+    public T Receive<T>(short version)
+        where T : IMessage<T>
     {
-        while (!bytes.IsEmpty)
-        {
-            bytes = bytes[_socket.Send(bytes)..];
-        }
+        var response = FrameCodec.DecodeResponse<T>(connection.ReceiveFrame(), version, out var correlationId);
+        Assert.Equal(received++, correlationId);
+        return response;
     }
 
-    private byte[] Receive(int count)
+    /// <summary>Sends a request and waits for its response.</summary>
+    public T Call<T>(IMessage request, short version)
+        where T : IMessage<T>
     {
-        var bytes = new byte[count];
-        for (var offset = 0; offset < count;)
-        {
-            var received = _socket.Receive(bytes.AsSpan(offset));
-            offset += received > 0 ? received : throw new EndOfStreamException("the broker closed the connection");
-        }
-
-        return bytes;
+        Send(request, version);
+        return Receive<T>(version);
     }
+
+    public void Dispose() => connection.Dispose();
 }

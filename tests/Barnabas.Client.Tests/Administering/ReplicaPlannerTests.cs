@@ -1,5 +1,4 @@
 using Barnabas.Client.Administering.Balancing;
-using Xunit.Abstractions;
 
 namespace Barnabas.Client.Tests.Administering;
 

@@ -177,9 +177,9 @@ public sealed class NetworkTests : IAsyncLifetime
         Assert.InRange(client.Metadata.Requests, 1, 2);
     }
 
-    public async Task InitializeAsync() => _broker = await EmbeddedBroker.StartAsync();
+    public async ValueTask InitializeAsync() => _broker = await EmbeddedBroker.StartAsync();
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     private static void UntilClosed(ClientCore client, int port) => Polling.Until(
         () => client.ReadOnLoop(() => client.Endpoints.GetOrAdd(new BrokerAddress("127.0.0.1", port)).Connection) is null);

@@ -82,7 +82,7 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Contains("accepted the connection, but the TLS handshake did not finish", error.Message, StringComparison.Ordinal);
     }
 
-    public async Task InitializeAsync() => _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+    public async ValueTask InitializeAsync() => _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
     {
         Config = new Dictionary<string, string>
         {
@@ -93,7 +93,7 @@ public sealed class TlsTests : IAsyncLifetime
         },
     });
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _broker.DisposeAsync();
         _folder.Delete(recursive: true);

@@ -165,14 +165,14 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         Assert.Contains("ReadBatchesAsync", error.Message);
     }
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         WrittenRecords.Write(_port, _input.Topic, 0, "a", "b", "c");
         _producer = CreateProducer();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync() => await _producer.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _producer.DisposeAsync();
 
     ValueTask IRebalanceListener.RevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {

@@ -4,7 +4,6 @@ using Barnabas.Base;
 using Barnabas.Histories.Checks;
 using Barnabas.Histories.Model;
 using Barnabas.Messages;
-using Xunit.Abstractions;
 
 namespace Barnabas.Client.Tests.Histories;
 

@@ -114,13 +114,13 @@ public sealed class BackoffTests : IAsyncLifetime
         Assert.InRange(delays.Max(), 58, 60);
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await StartAsync();
         await _broker.Admin.Topics.CreateAsync([new NewTopic(Input), new NewTopic(Dead)]);
     }
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     /// <summary>Advances the clock by the delay of each retry as it is scheduled, and returns the delays in milliseconds.</summary>
     private List<int> ReleaseRetries(int count) => [.. Enumerable.Range(0, count).Select(retry =>

@@ -87,9 +87,9 @@ public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<Half
         Assert.Equal(0, _service.ExitCode);
     }
 
-    public async Task InitializeAsync() => _broker = await ScheduleBroker.StartAsync(partitions: 0, ("num.partitions", "2"));
+    public async ValueTask InitializeAsync() => _broker = await ScheduleBroker.StartAsync(partitions: 0, ("num.partitions", "2"));
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Kill();
         _database?.Dispose();

@@ -65,13 +65,13 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
         Assert.Empty(await admin.Schedules.ListRecordsAsync("orders.later").ToListAsync());
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
         BrokersFixture.CreateTopic(_broker.Port, "orders");
     }
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     /// <summary>Produces orders and runs the program, killing it at random points. The last run processes all remaining orders.</summary>
     private void RunWithKills(string program, Func<int> countDone, Func<bool> isDone)

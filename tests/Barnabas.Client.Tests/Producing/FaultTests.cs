@@ -352,9 +352,9 @@ public sealed class FaultTests : IAsyncLifetime
         }
     }
 
-    public Task InitializeAsync() => Start([]);
+    public async ValueTask InitializeAsync() => await Start([]);
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     /// <summary>
     /// Sends a record until it is acknowledged. On a busy host, the first attempt can exceed the test's short delivery timeout.

@@ -170,7 +170,7 @@ public sealed class RetryTests : IAsyncLifetime
         Assert.Equal(["first", "second"], ReadCommitted());
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
@@ -179,7 +179,7 @@ public sealed class RetryTests : IAsyncLifetime
         BrokersFixture.CreateTopic(_broker.Port, Topic);
     }
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     private static async Task CommitAsync(Producer<string?, string?> producer, string value)
     {

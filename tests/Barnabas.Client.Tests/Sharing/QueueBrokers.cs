@@ -30,10 +30,10 @@ public sealed class QueueBrokers : IAsyncLifetime
     /// <summary>Creates a queue on the Barnabas broker.</summary>
     internal Task<WorkQueue> CreateAsync(params string[] values) => CreateAsync(BrokerKind.Barnabas, values);
 
-    async Task IAsyncLifetime.InitializeAsync() =>
+    async ValueTask IAsyncLifetime.InitializeAsync() =>
         _barnabas = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = Settings });
 
-    async Task IAsyncLifetime.DisposeAsync()
+    async ValueTask IAsyncDisposable.DisposeAsync()
     {
         await _barnabas.DisposeAsync();
         if (_kafka.IsValueCreated)

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Barnabas.Shared;
 using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Barnabas.Client.Tests.Support;
 
@@ -11,31 +12,21 @@ public enum BrokerKind
     Kafka,
 }
 
+/// <summary>Adds one row to a theory: a broker kind and further arguments. The row is skipped if a need is not met.</summary>
+[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
+public abstract class OnBrokerAttribute(BrokerKind kind, object[] arguments, params Need[] needs) : DataAttribute
+{
+    public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker) =>
+        new([new TheoryDataRow([kind, .. arguments]) { Skip = Needs.GetSkipReason(needs) }]);
+
+    public override bool SupportsDiscoveryEnumeration() => true;
+}
+
 /// <summary>Runs a theory against an in-process Barnabas broker.</summary>
-/// <param name="arguments">The theory's arguments after the broker kind.</param>
-[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
-public sealed class OnBarnabasAttribute(params object[] arguments) : DataAttribute
-{
-    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Barnabas, .. arguments]];
-}
+public sealed class OnBarnabasAttribute(params object[] arguments) : OnBrokerAttribute(BrokerKind.Barnabas, arguments);
 
-/// <summary>Runs a theory against an Apache Kafka process that all tests share. Skipped if Kafka is not installed.</summary>
-[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
-public sealed class OnKafkaAttribute : DataAttribute
-{
-    private readonly object[] _arguments;
+/// <summary>Runs a theory against an Apache Kafka process that all tests share.</summary>
+public sealed class OnKafkaAttribute(params object[] arguments) : OnBrokerAttribute(BrokerKind.Kafka, arguments, Need.Kafka);
 
-    /// <inheritdoc cref="OnBarnabasAttribute(object[])"/>
-    public OnKafkaAttribute(params object[] arguments) => (_arguments, Skip) = (arguments, Needs.GetSkipReason([Need.Kafka])!);
-
-    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Kafka, .. _arguments]];
-}
-
-/// <summary>Runs a theory against Apache Kafka 4.4, for a fixture that starts that version. Skipped if it is not installed.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class OnKafka44Attribute : DataAttribute
-{
-    public OnKafka44Attribute() => Skip = Needs.GetSkipReason([Need.Kafka44])!;
-
-    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Kafka]];
-}
+/// <summary>Runs a theory against Apache Kafka 4.4, for a fixture that starts that version.</summary>
+public sealed class OnKafka44Attribute() : OnBrokerAttribute(BrokerKind.Kafka, [], Need.Kafka44);

@@ -72,7 +72,7 @@ public sealed class BrokersFixture : IAsyncLifetime
         Bootstrap = [.. ports.Select(port => new BrokerAddress("127.0.0.1", port))], ClientId = "tests",
     };
 
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         _barnabas = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
@@ -82,7 +82,7 @@ public sealed class BrokersFixture : IAsyncLifetime
         await admin.Users.SetPasswordAsync(SecureListeners.User, SecureListeners.Password);
     }
 
-    async Task IAsyncLifetime.DisposeAsync()
+    async ValueTask IAsyncDisposable.DisposeAsync()
     {
         await _barnabas.DisposeAsync();
         _secure.Dispose();

@@ -62,7 +62,7 @@ public sealed class CaptureCommandTests
     [ProgramFact]
     public void Unreachable_servers_fail_the_check_and_do_not_end_a_run()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var (file, database, kafka, http) = (folder.At("shop.properties"), Ports.Take(), Ports.Take(), Ports.Take());
         AssertFails(Command.Run(Checkout.Program, ["capture", "run", file]), "does not exist");
         File.WriteAllLines(file,

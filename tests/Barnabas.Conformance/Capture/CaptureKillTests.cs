@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Capture;
 

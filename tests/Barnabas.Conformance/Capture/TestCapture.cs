@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Capture;
 /// <summary>The capture <c>shop</c>, operated through the built program. Owned by one test.</summary>
 internal sealed class TestCapture(BrokerProcess broker, params string[] settings) : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly List<CaptureInstance> _instances = [];
 
     /// <summary>The output of every instance so far.</summary>

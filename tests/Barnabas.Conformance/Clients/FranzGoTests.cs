@@ -10,7 +10,7 @@ public sealed class FranzGoTests(BrokerFixture fixture)
 {
     private const int Records = 50_000;
 
-    [BrokerTheory(Need.Kbench, Apis = [Api.CreateTopics, Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerTheory(Need.Kbench)]
     [InlineData("none")]
     [InlineData("gzip")]
     [InlineData("snappy")]

@@ -9,14 +9,14 @@ public sealed class KcatTests(BrokerFixture fixture)
 {
     private BrokerProcess Broker => fixture.Broker;
 
-    [BrokerFact(Need.Kcat, Apis = [Api.Metadata])]
+    [BrokerFact(Need.Kcat)]
     public void Metadata_lists_the_single_broker_as_controller()
     {
         var text = Kcat.List(Broker).Succeeded().Text;
         Assert.Contains($"broker 1 at {Broker.Bootstrap} (controller)", text);
     }
 
-    [BrokerTheory(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerTheory(Need.Kcat)]
     [InlineData("none", "1")]
     [InlineData("gzip", "all")]
     [InlineData("snappy", "all")]
@@ -31,7 +31,7 @@ public sealed class KcatTests(BrokerFixture fixture)
         Assert.Equal(lines, Kcat.Consume(Broker, topic).Succeeded().Output);
     }
 
-    [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerFact(Need.Kcat)]
     public void Keys_headers_null_values_and_partitions_round_trip()
     {
         var topic = fixture.NewName("kcat");
@@ -40,7 +40,7 @@ public sealed class KcatTests(BrokerFixture fixture)
         Assert.Equal("0|0|k1|2|v1|2|a=b,c=\n1|0|k2|2||-1|a=b,c=\n2|0||-1|v3|2|a=b,c=\n", text);
     }
 
-    [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerFact(Need.Kcat)]
     public void Offsets_resolve_by_timestamp_and_relative_to_the_end()
     {
         var topic = fixture.NewName("kcat");
@@ -52,7 +52,7 @@ public sealed class KcatTests(BrokerFixture fixture)
             ["-b", Broker.Bootstrap, "-C", "-t", topic, "-p", "0", "-o", "-1", "-e", "-q"]).Succeeded().Text);
     }
 
-    [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerFact(Need.Kcat)]
     public void Group_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("kcat");

@@ -14,24 +14,24 @@ public sealed class LibraryTests(BrokerFixture fixture)
 
     private BrokerProcess Broker => fixture.Broker;
 
-    [BrokerFact(Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DescribeConfigs])]
+    [BrokerFact(Need.ConfluentPython)]
     public void Confluent_kafka_python_administers_produces_and_consumes() =>
         Run(DebianPython, "python/confluent.py", "none gzip snappy lz4 zstd");
 
-    [BrokerFact(Need.KafkaPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DescribeConfigs])]
+    [BrokerFact(Need.KafkaPython)]
     public void Kafka_python_administers_produces_and_consumes() =>
         Run(DebianPython, "python/kafka_python.py", "None gzip snappy lz4 zstd");
 
-    [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
+    [BrokerFact(Need.Node)]
     public void Kafkajs_administers_produces_and_consumes() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");
 
-    [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
+    [BrokerFact(Need.Node)]
     public void Platformatic_kafka_administers_produces_and_consumes() => Run("node", "node/platformatic.mjs", "none gzip snappy lz4");
 
-    [BrokerFact(Need.ConfluentPython, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
+    [BrokerFact(Need.ConfluentPython)]
     public void Confluent_kafka_python_runs_transactions() => Run(DebianPython, "python/confluent_txn.py", "transactions");
 
-    [BrokerFact(Need.Node, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
+    [BrokerFact(Need.Node)]
     public void Kafkajs_runs_transactions() => Run("node", "node/kafkajs_txn.mjs", "transactions");
 
     private void Run(string interpreter, string script, string codecs)

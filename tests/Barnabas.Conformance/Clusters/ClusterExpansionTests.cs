@@ -8,10 +8,10 @@ namespace Barnabas.Conformance.Clusters;
 public sealed class ClusterExpansionTests
 {
     [ConfigKey("offsets.topic.replication.factor")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Offsets_topic_is_replicated_to_new_brokers_while_a_group_consumes()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         int controllerPort;
         using (var singleNode = BrokerProcess.Start(dataFolder: folder.At("data")))
         {

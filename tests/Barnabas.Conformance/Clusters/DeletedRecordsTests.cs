@@ -13,10 +13,10 @@ public sealed class DeletedRecordsTests : IDisposable
 
     public void Dispose() => _brokers.ForEach(broker => broker.Dispose());
 
-    [BrokerFact(Need.Kcat, Apis = [Api.DeleteRecords])]
+    [BrokerFact(Need.Kcat)]
     public void DeleteRecords_response_waits_for_every_replica() => RunScenario(BrokerKind.Barnabas);
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.DeleteRecords])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Kafka_returns_the_same_responses() => RunScenario(BrokerKind.Kafka);
 
     private void RunScenario(BrokerKind kind)
@@ -25,7 +25,7 @@ public sealed class DeletedRecordsTests : IDisposable
             ["--feature", "eligible.leader.replicas.version=0", "--feature", "share.version=0", "--feature", "streams.version=0"]));
         _brokers.Add(BrokerProcess.Join(_brokers[0], 2, kind));
         _brokers.Add(BrokerProcess.Join(_brokers[0], 3));
-        using var leader = new MessageConnection(_brokers[0].Port);
+        using var leader = new WireClient(_brokers[0].Port);
         leader.Call<CreateTopicsResponse>(new CreateTopicsRequest
         {
             TimeoutMs = 60_000,
@@ -46,7 +46,7 @@ public sealed class DeletedRecordsTests : IDisposable
         Assert.Equal((ErrorCode.None, 3), Delete(leader, -1, 30_000));
     }
 
-    private static (ErrorCode, long) Delete(MessageConnection leader, long offset, int timeoutMs)
+    private static (ErrorCode, long) Delete(WireClient leader, long offset, int timeoutMs)
     {
         var response = leader.Call<DeleteRecordsResponse>(new DeleteRecordsRequest
         {
@@ -57,7 +57,7 @@ public sealed class DeletedRecordsTests : IDisposable
 
     private static long GetLogStartOffset(BrokerProcess broker)
     {
-        using var follower = new MessageConnection(broker.Port);
+        using var follower = new WireClient(broker.Port);
         return follower.Call<FetchResponse>(new FetchRequest
         {
             MaxBytes = 100_000,

@@ -11,7 +11,7 @@ public sealed class DuplicateNodeIdTests
     public void Broker_with_the_controller_id_reports_a_possible_duplicate_id()
     {
         using var first = BrokerProcess.Start(BrokerKind.Barnabas);
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         File.WriteAllLines(folder.At("twin.properties"),
         [
             "node.id=1", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0", "controller.listener.names=CONTROLLER",

@@ -40,7 +40,7 @@ public sealed class FetchFromFollowerTests : IDisposable
     }
 
     [ConfigKey("replica.selector.class"), ConfigKey("broker.rack")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Consumer_is_redirected_to_its_rack_and_reads_only_committed_records()
     {
         RunScenario(BrokerKind.Barnabas);
@@ -50,7 +50,7 @@ public sealed class FetchFromFollowerTests : IDisposable
         Assert.Equal("a\nb\nc\nd\ne\n", read);
     }
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Kafka_returns_the_same_responses() => RunScenario(BrokerKind.Kafka);
 
     private void RunScenario(BrokerKind kind)
@@ -85,7 +85,7 @@ public sealed class FetchFromFollowerTests : IDisposable
     private string Fetch(string line)
     {
         var words = line.Split(':')[0].Split(' ');
-        using var connection = new MessageConnection(_brokers[int.Parse(words[0]) - 1].Port);
+        using var connection = new WireClient(_brokers[int.Parse(words[0]) - 1].Port);
         var response = connection.Call<FetchResponse>(new FetchRequest
         {
             MaxWaitMs = 100, MinBytes = 1, MaxBytes = 100_000, RackId = words[4] == "-" ? "" : words[4],

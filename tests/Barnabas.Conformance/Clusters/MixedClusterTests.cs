@@ -9,7 +9,7 @@ public sealed class MixedClusterTests
 {
     private static readonly byte[] Lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(i => $"record {i}\n")));
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Barnabas_broker_joins_a_Kafka_cluster()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka);
@@ -17,7 +17,7 @@ public sealed class MixedClusterTests
         CheckReplication(kafka, barnabas);
     }
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Kafka_broker_joins_a_Barnabas_cluster()
     {
         using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas);

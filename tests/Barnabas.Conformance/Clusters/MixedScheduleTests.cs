@@ -20,7 +20,7 @@ public sealed class MixedScheduleTests
         ["metadata.log.max.record.bytes.between.snapshots"] = "1", ["metadata.max.idle.interval.ms"] = "200",
     };
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public async Task Settings_and_records_survive_a_round_trip_through_Kafka()
     {
         using var tools = new KafkaTools();

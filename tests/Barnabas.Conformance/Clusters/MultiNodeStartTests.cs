@@ -13,7 +13,7 @@ public sealed class MultiNodeStartTests
     [BrokerFact(Need.Kcat)]
     public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var program = ChildProcess.Start(Checkout.Program, [
             "start", "--nodes", "3", "--listen", "0", "--data", folder.At("data"),
             "--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=500",

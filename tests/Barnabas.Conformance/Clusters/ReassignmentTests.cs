@@ -10,7 +10,7 @@ public sealed class ReassignmentTests : IDisposable
     private const int RecordsPerRound = 20_000;
     private readonly BrokerProcess[] _nodes = BrokerProcess.StartQuorum(3);
     private readonly KafkaTools _tools = new();
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose()
     {
@@ -19,7 +19,7 @@ public sealed class ReassignmentTests : IDisposable
         _folder.Dispose();
     }
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Reassignment_under_load_loses_no_records()
     {
         Create("moved", "1:2,2:1,1:2,2:1");
@@ -45,7 +45,7 @@ public sealed class ReassignmentTests : IDisposable
         Assert.Equal(Enumerable.Range(0, 5 * RecordsPerRound), read.Order());
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka)]
     public void Stalled_reassignment_can_be_cancelled_and_does_not_block_others()
     {
         Create("kept", "1,1");
@@ -70,7 +70,7 @@ public sealed class ReassignmentTests : IDisposable
 
     [ConfigKey("leader.replication.throttled.rate"), ConfigKey("leader.replication.throttled.replicas")]
     [ConfigKey("follower.replication.throttled.rate"), ConfigKey("follower.replication.throttled.replicas")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Throttled_reassignment_completes_and_verify_removes_the_throttle()
     {
         // ReassignmentThrottleTests checks the rate in the simulator.

@@ -22,7 +22,7 @@ public sealed class ThreeNodesTests
 
     [ConfigKey("broker.session.timeout.ms")]
     [ConfigKey("broker.heartbeat.interval.ms")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node, Need.Kbench, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node, Need.Kbench)]
     public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         var nodes = BrokerProcess.StartQuorum(3, ConfigOverrides);

@@ -15,7 +15,7 @@ public sealed class CopierKillTests
     private static readonly int Seconds =
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40", CultureInfo.InvariantCulture);
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Committed_output_is_a_prefix_of_the_source()
     {
         using var broker = BrokerProcess.Start();

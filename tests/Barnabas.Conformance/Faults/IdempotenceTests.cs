@@ -11,7 +11,7 @@ public sealed class IdempotenceTests
     private const int CutEvery = 20;
     private const int SwallowEvery = 333;
 
-    [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.InitProducerId])]
+    [BrokerFact(Need.Kcat)]
     [Trait("Category", "Slow")]
     public void Million_records_arrive_once_and_in_order_despite_lost_responses()
     {
@@ -21,7 +21,7 @@ public sealed class IdempotenceTests
         {
             OnResponse = (api, _) =>
             {
-                var number = api == (int)Api.Produce ? Interlocked.Increment(ref responses) : 1;
+                var number = api == (int)Barnabas.Messages.ApiKey.Produce ? Interlocked.Increment(ref responses) : 1;
                 var passage = number % SwallowEvery == 0
                     ? ProxyAction.Drop
                     : number % CutEvery == 0 ? ProxyAction.Disconnect : ProxyAction.Forward;

@@ -3,6 +3,7 @@ using System.Globalization;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Faults.Load;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults;
 
@@ -15,8 +16,7 @@ public sealed class KillLoopTests
     private const int MaxExtraRounds = 60;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
-    [BrokerTheory(Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics, Api.DeleteRecords, Api.OffsetCommit,
-        Api.WriteTxnMarkers])]
+    [BrokerTheory]
     [InlineData("off"), InlineData("on")]
     [Trait("Category", "Slow")]
     public void Random_kills_neither_lose_nor_duplicate_acknowledged_records(string journal)

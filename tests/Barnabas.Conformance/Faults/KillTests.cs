@@ -17,7 +17,7 @@ public sealed class KillTests
     private const string Topic = "kept";
     private static readonly int Kills = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "10");
 
-    [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics])]
+    [BrokerFact(Need.Kcat)]
     [Trait("Category", "Slow")]
     public void Kill_under_load_loses_no_acknowledged_record()
     {

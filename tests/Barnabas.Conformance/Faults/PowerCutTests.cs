@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Faults.Load;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults;
 

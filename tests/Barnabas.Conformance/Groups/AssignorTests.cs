@@ -73,7 +73,7 @@ public sealed class AssignorTests
 
     private static string[] AssignWithKafka(string assignor, List<RandomGroup> groups)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var input = folder.At("groups.txt");
         File.WriteAllText(input, string.Concat(groups.Select(group => group.FormatInput(assignor))));
         var sourceFile = Checkout.At("tests/Barnabas.Conformance/clients/java/AssignorJudge.java");

@@ -4,7 +4,6 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Groups;
 
@@ -31,7 +30,7 @@ public sealed class KafkaStreamsTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => Array.ForEach(_nodes, node => node.Dispose());
 
-    [BrokerFact(Need.Program, Need.Kafka44, Need.KafkaStreams), Trait("Category", "Slow")]
+    [BrokerFact(Need.Kafka44, Need.KafkaStreams), Trait("Category", "Slow")]
     public async Task Results_are_exact_while_brokers_and_instances_are_killed_and_the_protocol_changes()
     {
         using var program = WorkloadProcess.Compile();

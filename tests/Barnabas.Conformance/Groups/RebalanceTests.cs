@@ -12,7 +12,7 @@ public sealed class RebalanceTests
 {
     private const int Partitions = 6;
 
-    [BrokerTheory(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerTheory(Need.ConfluentPython)]
     [InlineData("range")]
     [InlineData("roundrobin")]
     [InlineData("cooperative-sticky")]
@@ -54,7 +54,7 @@ public sealed class RebalanceTests
         AssertOffsetsNeverDecreased(watch, load.Sent);
     }
 
-    [BrokerTheory(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerTheory(Need.ConfluentPython)]
     [InlineData("range")]
     [InlineData("cooperative-sticky")]
     public void Static_member_regains_its_partitions_without_a_rebalance(string strategy)
@@ -85,7 +85,7 @@ public sealed class RebalanceTests
         AssertOffsetsNeverDecreased(watch, load.Sent);
     }
 
-    [BrokerFact(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerFact(Need.ConfluentPython)]
     public void Group_and_offsets_survive_a_broker_kill()
     {
         using var broker = StartBroker();

@@ -19,7 +19,7 @@ public sealed class UpgradeDuringRebalanceTests
         ["offsets.topic.num.partitions"] = "2", ["group.initial.rebalance.delay.ms"] = "0",
     };
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.JoinGroup])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData("Barnabas", false)]
     [InlineData("Kafka", false)]
     [InlineData("Barnabas", true)]
@@ -27,8 +27,8 @@ public sealed class UpgradeDuringRebalanceTests
     public async Task Members_keep_their_partitions_during_the_upgrade(string kind, bool hasJoinedAgain)
     {
         using var broker = BrokerProcess.Start(Enum.Parse<BrokerKind>(kind), Settings);
-        using var first = new MessageConnection(broker.Port);
-        using var second = new MessageConnection(broker.Port);
+        using var first = new WireClient(broker.Port);
+        using var second = new WireClient(broker.Port);
         MovedGroup.CreateTopic(first);
         var joined = Join(first, "");
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
@@ -51,7 +51,7 @@ public sealed class UpgradeDuringRebalanceTests
             await secondJoin;
         }
 
-        using var third = new MessageConnection(broker.Port);
+        using var third = new WireClient(broker.Port);
         var (_, partitions) = MovedGroup.Reconcile(third, "c1", 0, []);
         Assert.Empty(partitions);
         var member = MovedGroup.Describe(third).Members.Single(each => each.MemberId == joined.MemberId);
@@ -59,7 +59,7 @@ public sealed class UpgradeDuringRebalanceTests
         await secondJoin;
     }
 
-    private static JoinGroupResponse Join(MessageConnection connection, string member)
+    private static JoinGroupResponse Join(WireClient connection, string member)
     {
         using var writer = new ByteWriter();
         writer.WriteInt16(1);

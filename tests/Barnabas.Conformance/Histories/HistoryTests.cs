@@ -3,19 +3,8 @@ using Barnabas.Conformance.Support;
 using Barnabas.Histories.Checks;
 using Barnabas.Histories.Model;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Histories;
-
-/// <summary>A test that needs a separate simulated host for each node. It is skipped with a reason if none are available.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-internal sealed class ClusterHistoryFactAttribute : FactAttribute
-{
-    public ClusterHistoryFactAttribute() =>
-        Skip = Target.Kind != BrokerKind.Barnabas
-            ? "applies only to Barnabas"
-            : Target.GetSkipReason([Need.Kafka], []) ?? VirtualHosts.SkipReason;
-}
 
 /// <summary>
 /// Records the operations and results of Kafka's clients while the broker is killed every few seconds, and checks the histories for
@@ -38,7 +27,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
 
     private readonly List<(int Faults, Coverage Coverage)> totals = [];
 
-    [BrokerFact(Need.Kafka, Apis = [Api.EndTxn, Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
+    [BrokerFact(Need.Kafka)]
     [Trait("Category", "Slow")]
     public void Single_node_histories_contain_no_anomalies() =>
         RunHistories(Count, (folder, seed) => HistoryRun.Write(clients, folder, seed, Seconds, Target.Kind));
@@ -46,7 +35,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     /// <summary>
     /// Runs the same clients against three nodes, one of which is killed, frozen, partitioned, or has a full or stalled disk.
     /// </summary>
-    [ClusterHistoryFact]
+    [VirtualHostsFact(Need.Kafka)]
     [Trait("Category", "Slow")]
     public void Cluster_histories_contain_no_anomalies() => RunHistories(
         GetEnvironmentInt("BARNABAS_CLUSTER_HISTORIES", 6),

@@ -5,7 +5,6 @@ using Barnabas.Conformance.Histories.Mixed.Actions;
 using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Histories;
 

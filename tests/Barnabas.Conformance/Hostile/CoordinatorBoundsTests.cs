@@ -35,7 +35,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
 
     public void Dispose() => broker.Dispose();
 
-    [ProgramFact(Api.JoinGroup)]
+    [ProgramFact]
     public void Client_id_too_long_for_a_member_id_is_rejected()
     {
         using var connection = Connect();
@@ -52,7 +52,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Assert.Equal(ErrorCode.None, connection.Call<JoinGroupResponse>(CreateJoinRequest("long"), 3).ErrorCode);
     }
 
-    [ProgramFact(Api.JoinGroup)]
+    [ProgramFact]
     public void Members_that_never_sync_are_removed_from_the_group()
     {
         using var silent = Connect();
@@ -73,7 +73,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         });
     }
 
-    [ProgramFact(Api.OffsetCommit, Api.ListGroups)]
+    [ProgramFact]
     public void Hundred_thousand_empty_groups_are_listed_and_expire()
     {
         const int groups = 100_000;
@@ -90,7 +90,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Commit(bystander, 1, _ => "next", 1);
     }
 
-    [ProgramFact(Api.OffsetCommit)]
+    [ProgramFact]
     public void Million_commits_from_a_thousand_groups_are_compacted()
     {
         using var connection = Connect();
@@ -101,7 +101,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Assert.Equal(999_007, fetched.Groups[0].Topics[0].Partitions[0].CommittedOffset);
     }
 
-    [ProgramFact(Api.InitProducerId, Api.ListTransactions, Api.DescribeProducers)]
+    [ProgramFact]
     public void Idle_producers_and_transactional_ids_expire()
     {
         const int producers = 30_000;
@@ -121,7 +121,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Assert.Equal(ErrorCode.None, new TransactionProducer(connection).Begin("id-7").ErrorCode);
     }
 
-    [ProgramFact(Api.AddPartitionsToTxn, Api.EndTxn)]
+    [ProgramFact]
     public void Transaction_with_ten_thousand_partitions_commits()
     {
         const int partitions = 10_000;
@@ -154,7 +154,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Protocols = [new() { Name = "range", Metadata = [] }],
     };
 
-    private static ErrorCode Sync(MessageConnection connection, string group, JoinGroupResponse joined)
+    private static ErrorCode Sync(WireClient connection, string group, JoinGroupResponse joined)
     {
         var sync = new SyncGroupRequest
         {
@@ -166,9 +166,9 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     // The first connection creates the topic and starts the coordinators.
-    private MessageConnection Connect()
+    private WireClient Connect()
     {
-        var connection = new MessageConnection(broker.Port, (int)Polling.Limit.TotalMilliseconds);
+        var connection = new WireClient(broker.Port, (int)Polling.Limit.TotalMilliseconds);
         var topic = new CreateTopicsRequest.CreatableTopic { Name = Topic, NumPartitions = 1, ReplicationFactor = 1 };
         connection.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
         var request = new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] };
@@ -186,7 +186,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     // OffsetCommit v4 has a retention time. A value of -1 selects the broker's default.
-    private static void Commit(MessageConnection connection, int count, Func<int, string> group, long retentionMs) =>
+    private static void Commit(WireClient connection, int count, Func<int, string> group, long retentionMs) =>
         SendPipelined<OffsetCommitResponse>(
             connection, count, 4,
             i => new OffsetCommitRequest
@@ -198,7 +198,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
 
     // Sends many pipelined requests and asserts that each succeeds.
     private static void SendPipelined<T>(
-        MessageConnection connection, int count, short version, Func<int, IMessage> createRequest, Func<T, ErrorCode> getError)
+        WireClient connection, int count, short version, Func<int, IMessage> createRequest, Func<T, ErrorCode> getError)
         where T : IMessage<T>
     {
         const int inFlight = 500;

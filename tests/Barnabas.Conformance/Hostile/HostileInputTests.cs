@@ -1,5 +1,6 @@
 using System.Text;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Hostile;
 
@@ -24,7 +25,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
         { "an SSH banner", Encoding.ASCII.GetBytes("SSH-2.0-OpenSSH_9.2\r\n") },
     };
 
-    [BrokerTheory(Apis = [Api.ApiVersions])]
+    [BrokerTheory]
     [MemberData(nameof(MalformedInputs))]
     public void Malformed_input_closes_only_its_own_connection(string description, byte[] bytes)
     {
@@ -39,7 +40,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
         RawConnection.ApiVersions(fixture.Broker.Port);
     }
 
-    [BrokerFact(Apis = [Api.ApiVersions])]
+    [BrokerFact]
     public void Connections_closed_in_the_middle_of_a_frame_do_not_affect_the_broker()
     {
         for (var i = 0; i < 200; i++)
@@ -51,7 +52,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
         RawConnection.ApiVersions(fixture.Broker.Port);
     }
 
-    [BrokerFact(Apis = [Api.ApiVersions])]
+    [BrokerFact]
     public void Frame_sent_byte_by_byte_gets_a_response()
     {
         using var connection = new RawConnection(fixture.Broker.Port);
@@ -63,7 +64,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
         Assert.Equal(9, connection.ReceiveFrame()[3]);
     }
 
-    [BrokerFact(Apis = [Api.ApiVersions])]
+    [BrokerFact]
     public void Random_frames_never_crash_the_broker()
     {
         var random = new Random(20261121);

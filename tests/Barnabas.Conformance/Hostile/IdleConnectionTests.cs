@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Barnabas.Conformance.Security;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Hostile;
 

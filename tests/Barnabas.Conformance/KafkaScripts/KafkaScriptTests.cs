@@ -36,12 +36,12 @@ public sealed class FormattedDirectoryTests
     public void Barnabas_starts_on_the_formatted_directory(string? option) => FormatAndStart(BrokerKind.Barnabas, option);
 
     [Trait("Category", "Slow")]
-    [BrokerFact(Need.Kafka, Need.Program)]
+    [BrokerFact(Need.Kafka)]
     public void Kafka_starts_on_the_formatted_directory() => FormatAndStart(BrokerKind.Kafka, "--standalone");
 
     private static void FormatAndStart(BrokerKind kind, string? option)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var (port, file) = (Ports.Take(), folder.At("server.properties"));
         var (key, controller) = option is null
             ? ("controller.quorum.voters", $"1@127.0.0.1:{port}")

@@ -28,7 +28,7 @@ internal sealed partial class Transcript
     /// <param name="run">Runs a tool with the given standard input and arguments.</param>
     public string Play(Func<string, string, string[], CommandResult> run)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var settings = lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
             .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
         using var broker = BrokerProcess.Start(settings);

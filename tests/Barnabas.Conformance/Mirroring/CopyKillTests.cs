@@ -3,7 +3,6 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Mirroring;
 
@@ -13,7 +12,7 @@ public sealed class CopyKillTests(ITestOutputHelper output) : IDisposable
 {
     private const int Partitions = 3, RecordsPerWrite = 30;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly List<ChildProcess> _instances = [];
 
     public void Dispose()

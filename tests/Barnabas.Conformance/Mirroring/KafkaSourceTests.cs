@@ -21,7 +21,7 @@ public sealed class KafkaSourceTests : IDisposable
 
     private static readonly string[] Topics = ["first", "ledger", "orders"], JavaProtocols = ["classic", "consumer"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly KafkaTools _tools = new();
     private readonly TestCertificateAuthority _authority = new();
     private readonly int _securePort = Ports.Take();
@@ -32,7 +32,7 @@ public sealed class KafkaSourceTests : IDisposable
         _folder.Dispose();
     }
 
-    [BrokerFact(Need.Kafka, Need.Program)]
+    [BrokerFact(Need.Kafka)]
     public void Batches_groups_and_producers_move_from_Kafka_through_a_read_only_principal_and_Kafka_opens_the_result()
     {
         using var target = BrokerProcess.Start(BrokerKind.Barnabas);

@@ -11,7 +11,7 @@ public sealed class MixedTargetTests
 {
     private static readonly TopicPartition Orders = new("orders", 0);
 
-    [BrokerFact(Need.Kafka, Need.Program)]
+    [BrokerFact(Need.Kafka)]
     public async Task Failover_works_with_Kafka_as_the_lowest_broker_which_then_stores_the_records_of_all_new_producers()
     {
         using var source = BrokerProcess.Start(BrokerKind.Barnabas);

@@ -15,7 +15,7 @@ public sealed class ConsumerGroupExchangeTests
 {
     private static readonly Dictionary<string, string> Settings = new() { ["offsets.topic.num.partitions"] = "2" };
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
@@ -24,7 +24,7 @@ public sealed class ConsumerGroupExchangeTests
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first), Settings);
         string before;
         var owned = new Dictionary<string, (int Epoch, Owned Partitions)>();
-        using (var connection = new MessageConnection(writer.Port))
+        using (var connection = new WireClient(writer.Port))
         {
             CreateTopic(connection);
             owned["m1"] = Reconcile(connection, "m1", 0, []);
@@ -53,7 +53,7 @@ public sealed class ConsumerGroupExchangeTests
         }
 
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), Settings, writer.DataFolder, writer.ControllerPort);
-        using (var connection = new MessageConnection(reader.Port))
+        using (var connection = new WireClient(reader.Port))
         {
             Polling.Until(() => HasCoordinator(connection) && Describe(connection).ErrorCode == ErrorCode.None);
             Assert.Equal(before, Text(Describe(connection)));
@@ -76,7 +76,7 @@ public sealed class ConsumerGroupExchangeTests
         reader.Terminate();
     }
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe, Api.JoinGroup])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
@@ -86,7 +86,7 @@ public sealed class ConsumerGroupExchangeTests
         string before;
         var classic = new MovedClassicMember();
         (int Epoch, Owned Partitions) other;
-        using (var connection = new MessageConnection(writer.Port))
+        using (var connection = new WireClient(writer.Port))
         {
             CreateTopic(connection);
             other = Reconcile(connection, "m1", 0, []);
@@ -102,7 +102,7 @@ public sealed class ConsumerGroupExchangeTests
 
         writer.Terminate();
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), Settings, writer.DataFolder, writer.ControllerPort);
-        using (var connection = new MessageConnection(reader.Port))
+        using (var connection = new WireClient(reader.Port))
         {
             Polling.Until(() => HasCoordinator(connection) && Describe(connection).ErrorCode == ErrorCode.None);
             Assert.Equal(before, Text(Describe(connection)));

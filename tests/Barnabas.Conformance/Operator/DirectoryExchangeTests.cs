@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Operator;
 /// <summary>Kafka opens a directory that Barnabas wrote, and vice versa.</summary>
 public sealed class DirectoryExchangeTests
 {
-    [BrokerTheory(Need.Program, Need.Kafka, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerTheory(Need.Kafka, Need.Kcat)]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]

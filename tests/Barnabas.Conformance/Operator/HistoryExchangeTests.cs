@@ -19,7 +19,7 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_EXCHANGE_SEED") ?? "1");
     private static readonly int Swaps = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_SWAPS") ?? "2");
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DescribeProducers])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData("stop, kill", nameof(BrokerKind.Kafka44))]
     [InlineData("kill, stop", nameof(BrokerKind.Kafka))]
     public void Directories_are_swapped_between_Kafka_and_Barnabas_repeatedly(string stopModes, string kafka)
@@ -28,7 +28,7 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
         var beginMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         var start = beginMs - (50 * 60_000);
         var history = new BrokerHistory(new HistoryOptions(Seed + (kills[0] ? 1000 : 0), start, HasTransactions: true));
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var left = new ExchangedDirectory(folder.At("one"), Ports.Take());
         using var right = new ExchangedDirectory(folder.At("other"), Ports.Take());
         Start(left, BrokerKind.Barnabas, right, Enum.Parse<BrokerKind>(kafka));

@@ -10,16 +10,16 @@ namespace Barnabas.Conformance.Operator;
 [Trait("Category", "Slow")]
 public sealed class JournalExchangeTests
 {
-    [BrokerFact(Need.Program, Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerFact(Need.Kafka)]
     public void Kafka_refuses_a_journal_and_serves_the_replayed_directory() =>
         Exchange((folder, port) => BrokerProcess.Start(BrokerKind.Kafka, HistorySettings.BrokerSettings, folder, port));
 
-    [BrokerFact(Need.Program, Need.ReleaseHistory, Need.LongRun, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerFact(Need.ReleaseHistory, Need.LongRun)]
     public void Earlier_release_refuses_a_journal_and_serves_the_replayed_directory() => Exchange(
         (folder, port) => BrokerProcess.Start(
             BrokerKind.Barnabas, HistorySettings.BrokerSettings, folder, port, program: ReleasedProgram.PathBeforeJournal));
 
-    [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerFact]
     [ConfigKey("barnabas.log.journal"), ConfigKey("barnabas.log.journal.checkpoint.ms")]
     public void Clean_shutdown_removes_the_journal()
     {
@@ -34,7 +34,7 @@ public sealed class JournalExchangeTests
         Assert.Equal("", DumpComparison.AfterRestart(picture, BrokerDump.Capture(broker.Port)));
     }
 
-    [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerFact]
     public void Dump_includes_the_records_of_the_journal_and_changes_nothing()
     {
         using var broker = StartWithJournal(out _);
@@ -52,7 +52,7 @@ public sealed class JournalExchangeTests
         Assert.Equal(Command.Run(Checkout.Program, ["log", "dump", "-o", "jsonl", .. paths]).Succeeded().Text, dump);
     }
 
-    [BrokerFact(Need.Program, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerFact]
     public void Dump_fails_if_it_cannot_read_the_journal()
     {
         using var broker = StartWithJournal(out _);

@@ -13,13 +13,13 @@ public sealed class KafkaDirectoryTests
 {
     private const int Steps = 150;
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData(nameof(BrokerKind.Kafka), true)]
     [InlineData(nameof(BrokerKind.Kafka44), false)]
     [InlineData(nameof(BrokerKind.Kafka44), true)]
     public void Directory_written_by_Kafka_is_served_identically(string kafka, bool isKilled)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var directory = new ExchangedDirectory(folder.At("data"), Ports.Take());
         var compacting = new Dictionary<string, string>(HistorySettings.BrokerSettings)
         {

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Operator;
 
@@ -18,7 +19,7 @@ internal sealed class MovedClassicMember
     public bool IsLeader { get; private set; }
 
     /// <summary>Joins the group and, unless this member is the leader, fetches its assignment.</summary>
-    public void Join(MessageConnection connection)
+    public void Join(WireClient connection)
     {
         JoinGroupResponse joined;
         do
@@ -58,7 +59,7 @@ internal sealed class MovedClassicMember
     }
 
     /// <summary>Sends a heartbeat, and rejoins if the group is rebalancing.</summary>
-    public void Poll(MessageConnection connection)
+    public void Poll(WireClient connection)
     {
         if (Heartbeat(connection) == ErrorCode.RebalanceInProgress)
         {
@@ -66,7 +67,7 @@ internal sealed class MovedClassicMember
         }
     }
 
-    public ErrorCode Heartbeat(MessageConnection connection) => connection.Call<HeartbeatResponse>(
+    public ErrorCode Heartbeat(WireClient connection) => connection.Call<HeartbeatResponse>(
         new HeartbeatRequest { GroupId = "moved-group", GenerationId = _generation, MemberId = _id }, 4).ErrorCode;
 
     private byte[] Subscription()

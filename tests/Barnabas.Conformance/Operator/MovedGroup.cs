@@ -11,7 +11,7 @@ using Owned = List<ConsumerGroupHeartbeatRequest.TopicPartitionsData>;
 internal static class MovedGroup
 {
     /// <summary>Creates the topic, and waits until the group has a coordinator.</summary>
-    public static void CreateTopic(MessageConnection connection)
+    public static void CreateTopic(WireClient connection)
     {
         var request = new CreateTopicsRequest { TimeoutMs = 10_000 };
         request.Topics.Add(new() { Name = "moved", NumPartitions = 4, ReplicationFactor = 1 });
@@ -20,12 +20,12 @@ internal static class MovedGroup
     }
 
     /// <summary>Returns whether the group has a coordinator. The request also creates the offsets topic.</summary>
-    public static bool HasCoordinator(MessageConnection connection) =>
+    public static bool HasCoordinator(WireClient connection) =>
         connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["moved-group"] }, 6)
             .Coordinators[0].ErrorCode == ErrorCode.None;
 
     /// <summary>Sends a heartbeat, and returns the member's state after immediately accepting any new assignment.</summary>
-    public static (int Epoch, Owned Partitions) Reconcile(MessageConnection connection, string member, int epoch, Owned owned)
+    public static (int Epoch, Owned Partitions) Reconcile(WireClient connection, string member, int epoch, Owned owned)
     {
         var response = Heartbeat(connection, member, epoch, owned);
         Assert.True(response.ErrorCode == ErrorCode.None, $"{member} {epoch}: {response.ErrorCode} {response.ErrorMessage}");
@@ -36,7 +36,7 @@ internal static class MovedGroup
         return (response.MemberEpoch, assigned ?? owned);
     }
 
-    public static ConsumerGroupHeartbeatResponse Heartbeat(MessageConnection connection, string member, int epoch, Owned? owned) =>
+    public static ConsumerGroupHeartbeatResponse Heartbeat(WireClient connection, string member, int epoch, Owned? owned) =>
         connection.Call<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest
             {
@@ -49,7 +49,7 @@ internal static class MovedGroup
             },
             1);
 
-    public static ErrorCode Commit(MessageConnection connection, string member, (int Epoch, Owned Partitions) owned, long offset)
+    public static ErrorCode Commit(WireClient connection, string member, (int Epoch, Owned Partitions) owned, long offset)
     {
         var request = new OffsetCommitRequest { GroupId = "moved-group", MemberId = member, GenerationIdOrMemberEpoch = owned.Epoch };
         request.Topics.Add(new()
@@ -59,7 +59,7 @@ internal static class MovedGroup
         return connection.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode;
     }
 
-    public static ConsumerGroupDescribeResponse.DescribedGroup Describe(MessageConnection connection) =>
+    public static ConsumerGroupDescribeResponse.DescribedGroup Describe(WireClient connection) =>
         connection.Call<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["moved-group"] }, 1).Groups[0];
 
     public static string Text(ConsumerGroupDescribeResponse.DescribedGroup group) => string.Join(

@@ -40,7 +40,7 @@ public sealed class PrometheusTests
     /// <summary>A promtool lint warning about metric names that must match Kafka's.</summary>
     private const string AllowedLintWarning = "non-histogram and non-summary metrics should not have";
 
-    [BrokerFact(Need.Program, Need.Prometheus, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.OffsetCommit])]
+    [BrokerFact(Need.Prometheus, Need.Kcat)]
     public void Every_series_of_the_dashboards_is_scraped()
     {
         var (httpPort, prometheusPort) = (Ports.Take(), Ports.Take());
@@ -51,7 +51,7 @@ public sealed class PrometheusTests
         Command.Run("kcat", ["-b", broker.Bootstrap, "-G", "g", "-X", "auto.offset.reset=earliest", "-c", "40", "-q", "t"]).Succeeded();
         Check(Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).GetAwaiter().GetResult());
 
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         File.WriteAllText(folder.At("prometheus.yml"), $"""
             global:
               scrape_interval: 500ms

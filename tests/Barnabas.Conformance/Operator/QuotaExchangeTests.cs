@@ -13,15 +13,15 @@ public sealed class QuotaExchangeTests
 {
     private const int ValueBytes = 200_000, PerSecond = 10_000;
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Produce, Api.CreateTopics])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData(nameof(BrokerKind.Kafka), nameof(BrokerKind.Barnabas))]
     [InlineData(nameof(BrokerKind.Barnabas), nameof(BrokerKind.Kafka))]
     public void Quotas_apply_on_the_other_implementation(string first, string second)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var directory = new ExchangedDirectory(folder.At("data"), Ports.Take());
         directory.Start(Enum.Parse<BrokerKind>(first), new Dictionary<string, string>());
-        using (var client = new MessageConnection(directory.Port))
+        using (var client = new WireClient(directory.Port))
         {
             var created = client.Call<CreateTopicsResponse>(
                 new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] },
@@ -32,7 +32,7 @@ public sealed class QuotaExchangeTests
                 {
                     Entries = [new()
                     {
-                        Entity = [new() { EntityType = "client-id", EntityName = "load" }],
+                        Entity = [new() { EntityType = "client-id", EntityName = "tests" }],
                         Ops = [new() { Key = "producer_byte_rate", Value = PerSecond }],
                     }],
                 },
@@ -42,7 +42,7 @@ public sealed class QuotaExchangeTests
 
         directory.Stop(isKilled: false);
         directory.Start(Enum.Parse<BrokerKind>(second), new Dictionary<string, string>());
-        using var reopened = new MessageConnection(directory.Port);
+        using var reopened = new WireClient(directory.Port);
         var produced = reopened.Call<ProduceResponse>(
             new ProduceRequest { Acks = 1, TimeoutMs = 30_000,
                 TopicData = [new() { Name = "t", PartitionData = [new() { Records = Records() }] }] }, 9);

@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Operator;
 /// <summary>Starts and stops the program as an operator does.</summary>
 public sealed class RunTests
 {
-    [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerFact(Need.Kcat)]
     public void Terminated_broker_writes_the_clean_shutdown_marker_and_keeps_its_data()
     {
         using var broker = BrokerProcess.Start();
@@ -27,7 +27,7 @@ public sealed class RunTests
     [ProgramFact]
     public void Flags_alone_start_a_broker_that_prints_its_banner()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var port = Ports.Take();
         using var child = ChildProcess.Start(Checkout.Program, ["start", "--data", folder.At("data"), "--listen", $"127.0.0.1:{port}",
             "--config", $"controller.quorum.bootstrap.servers=127.0.0.1:{Ports.Take()}"], folder.Path);
@@ -38,10 +38,10 @@ public sealed class RunTests
         Assert.Equal(0, child.WaitForExit());
     }
 
-    [PeerFact(Need.Program, Need.Kcat, Need.OldProcessor)]
+    [PeerFact(Need.Kcat, Need.OldProcessor)]
     public void Broker_runs_on_an_x86_64_v2_processor()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var port = Ports.Take();
         using var child = ChildProcess.Start("qemu-x86_64", ["-cpu", "Nehalem", Checkout.Program, "start", "--data", folder.At("data"),
             "--listen", $"127.0.0.1:{port}"], folder.Path);
@@ -55,10 +55,10 @@ public sealed class RunTests
         Assert.Equal(0, child.WaitForExit());
     }
 
-    [BrokerFact(Need.Program, Need.Kcat, Apis = [Api.Metadata])]
+    [BrokerFact(Need.Kcat)]
     public void Kafkas_stock_single_node_properties_work_with_only_ports_and_folder_changed()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
         File.WriteAllText(folder.At("server.properties"), $"""
             process.roles=broker,controller

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Operator;
 /// <summary>Every operator mistake must end the startup with exit code 1 and a one-line message that says what to do.</summary>
 public sealed class StartErrorTests : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
 
     [ProgramFact]
     public void Port_in_use_is_reported()
@@ -20,7 +20,7 @@ public sealed class StartErrorTests : IDisposable
         Assert.Contains($"{port}", AssertStartFails(["--data", folder.At("data"), .. ListenAt(port)]));
     }
 
-    [ProgramFact(Api.Metadata)]
+    [ProgramFact]
     public void Unwritable_data_directory_is_reported()
     {
         // No user can create a directory in /proc, whereas root ignores file permissions.
@@ -29,7 +29,7 @@ public sealed class StartErrorTests : IDisposable
         Assert.Contains("choose another directory with --data", text);
     }
 
-    [BrokerFact(Need.Program, Need.Root, Apis = [Api.Metadata])]
+    [BrokerFact(Need.Root)]
     public void Full_disk_is_reported()
     {
         var disk = folder.At("disk");
@@ -46,7 +46,7 @@ public sealed class StartErrorTests : IDisposable
         }
     }
 
-    [ProgramFact(Api.Metadata)]
+    [ProgramFact]
     public void Data_directory_of_a_running_broker_is_not_touched()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
@@ -55,7 +55,7 @@ public sealed class StartErrorTests : IDisposable
         RawConnection.ApiVersions(broker.Port);
     }
 
-    [ProgramTheory(Api.Metadata)]
+    [ProgramTheory]
     [InlineData("cluster.id", "cluster.id=")]
     [InlineData("cluster.id", "#")]
     [InlineData("version", "version=7")]
@@ -68,7 +68,7 @@ public sealed class StartErrorTests : IDisposable
         Assert.Contains(key, AssertStartFails(["--data", broker.DataFolder, .. Listen()]));
     }
 
-    [ProgramFact(Api.Metadata)]
+    [ProgramFact]
     public void Directories_of_two_clusters_are_rejected()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
@@ -85,7 +85,7 @@ public sealed class StartErrorTests : IDisposable
         AssertStartFails(["--config", $"log.dirs={broker.DataFolder},{second}", .. Listen()]);
     }
 
-    [ProgramFact(Api.Metadata)]
+    [ProgramFact]
     public void Directory_of_another_node_is_rejected()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
@@ -94,7 +94,7 @@ public sealed class StartErrorTests : IDisposable
         Assert.Contains("node", text);
     }
 
-    [ProgramFact(Api.Metadata)]
+    [ProgramFact]
     public void Directory_with_foreign_files_is_rejected_and_unchanged()
     {
         var data = folder.At("photos");

@@ -13,14 +13,14 @@ namespace Barnabas.Conformance.Operator;
 [Trait("Category", "Slow")]
 public sealed class TransactionExchangeTests
 {
-    [BrokerTheory(Need.Program, Need.Kafka, Need.ConfluentPython, Apis = [Api.EndTxn])]
+    [BrokerTheory(Need.Kafka, Need.ConfluentPython)]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     public void Other_implementation_continues_the_transactions(string first, string second)
     {
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first));
         InitProducerIdResponse open;
-        using (var connection = new MessageConnection(writer.Port))
+        using (var connection = new WireClient(writer.Port))
         {
             var producers = new TransactionProducer(connection);
             producers.CreateTopic("t", 2);
@@ -39,7 +39,7 @@ public sealed class TransactionExchangeTests
 
         writer.Kill();
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), null, writer.DataFolder, writer.ControllerPort);
-        using var client = new MessageConnection(reader.Port);
+        using var client = new WireClient(reader.Port);
         var after = new TransactionProducer(client);
         Assert.Equal("CompleteCommit", after.WaitUntilSettled("committed").TransactionState);
         Assert.Equal("CompleteAbort", after.WaitUntilSettled("aborted").TransactionState);

@@ -10,7 +10,7 @@ namespace Barnabas.Conformance.Packages;
 [Trait("Category", "Slow")]
 public sealed class ArchiveTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 

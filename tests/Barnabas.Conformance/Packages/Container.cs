@@ -21,7 +21,7 @@ internal sealed class Container : IDisposable
         exec env -i PATH=/opt/barnabas:/usr/bin:/usr/sbin "$@"
         """;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly ChildProcess _process;
 
     /// <summary>Starts a container. Each environment variable has the form NAME=VALUE.</summary>

@@ -30,16 +30,18 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     {
         var folder = packages.CreateFolder("orders");
         File.WriteAllText(Path.Join(folder, "OrderTests.cs"), PackedPackages.ReadExample("packaging/Barnabas.Embedded/README.md", "using"));
+        string[] dependencies = ["Confluent.Kafka", "Microsoft.NET.Test.Sdk", "xunit.v3.mtp-off", "xunit.runner.visualstudio"];
         File.WriteAllText(Path.Join(folder, "Orders.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
+                <OutputType>Exe</OutputType>
                 <TargetFramework>net10.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
               </PropertyGroup>
               <ItemGroup>
                 <PackageReference Include="Barnabas.Embedded" Version="0.2.0" />
-                {string.Concat(from id in (string[])["Confluent.Kafka", "Microsoft.NET.Test.Sdk", "xunit", "xunit.runner.visualstudio"]
+                {string.Concat(from id in dependencies
                                select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />")}
               </ItemGroup>
             </Project>

@@ -10,7 +10,7 @@ namespace Barnabas.Conformance.Packages;
 /// </summary>
 public sealed class PackedPackages : IDisposable
 {
-    private readonly TemporaryFolder _folder;
+    private readonly TempFolder _folder;
 
     public PackedPackages()
     {

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Packages;
 

@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Packages;
 [Trait("Category", "Slow")]
 public sealed class SystemCallFilterTests
 {
-    [BrokerFact(Need.Program, Need.Linux, Need.SystemCallFilter)]
+    [BrokerFact(Need.Linux, Need.SystemCallFilter)]
     public async Task Broker_serves_warm_and_cold_reads_under_the_systemd_unit_filter()
     {
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 40_000).Select(i => $"{i,999}\n")));

@@ -11,17 +11,17 @@ public sealed class OtherClientsPageTests : IDisposable
 
     public void Dispose() => _runner.Dispose();
 
-    [BrokerFact(Need.Program, Need.Kafka)]
+    [BrokerFact(Need.Kafka)]
     public void Java_example_prints_its_record() => AssertPrintsRecord(
         $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 {ApacheKafka.LogOption} -cp '{ApacheKafka.ClassPath}'",
         "Greetings.java",
         Snippets.With("docs/develop/other-clients.md", "class Greetings"));
 
-    [BrokerFact(Need.Program, Need.ConfluentPython)]
+    [BrokerFact(Need.ConfluentPython)]
     public void Python_example_prints_its_record() =>
         AssertPrintsRecord("/usr/bin/python3", "greetings.py", Snippets.With("docs/develop/other-clients.md", "confluent_kafka"));
 
-    [BrokerFact(Need.Program, Need.Node)]
+    [BrokerFact(Need.Node)]
     public void Node_example_prints_its_record()
     {
         Directory.CreateSymbolicLink(_runner.At("node_modules"), Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules"));

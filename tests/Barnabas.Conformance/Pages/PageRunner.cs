@@ -14,7 +14,7 @@ internal sealed partial class PageRunner : IDisposable
     public const string Password = "sesame";
 
     private const int DefaultPort = 9092;
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly Dictionary<int, int> _ports = [];
     private readonly List<ChildProcess> _started = [];
 

@@ -24,7 +24,7 @@ public sealed partial class SchedulePageTests : IDisposable
         }
     }
 
-    [BrokerFact(Need.Program, Need.ConfluentPython)]
+    [BrokerFact(Need.ConfluentPython)]
     public void Python_example_cancels_one_record_and_replaces_the_other()
     {
         _runner.Start("barnabas start --listen 9092");

@@ -46,7 +46,7 @@ public sealed class SecurityPageTests : IDisposable
         Assert.NotEqual(0, _reader.TryRun($"barnabas topic list {Tls}").ExitCode);
     }
 
-    [BrokerFact(Need.Program, Need.Kcat, Need.Kafka)]
+    [BrokerFact(Need.Kcat, Need.Kafka)]
     public void Files_that_are_written_by_hand_log_in()
     {
         _reader.Run(Certificates);

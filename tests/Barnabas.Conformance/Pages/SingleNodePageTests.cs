@@ -61,7 +61,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         _runner.AssertRoundTrip();
     }
 
-    [BrokerFact(Need.Program, Need.Kcat)]
+    [BrokerFact(Need.Kcat)]
     public void Each_listener_advertises_its_own_address()
     {
         _runner.Write("server.properties", Snippets.With("docs/deploy/listeners.md", "advertised.listeners=INSIDE"));
@@ -69,14 +69,14 @@ public sealed partial class SingleNodePageTests : IDisposable
         AssertAdvertised(9092, 29092);
     }
 
-    [BrokerFact(Need.Program, Need.Kcat)]
+    [BrokerFact(Need.Kcat)]
     public void Compose_environment_creates_a_listener_for_each_network()
     {
         StartWithContainerEnvironment(Snippets.With("docs/deploy/docker.md", "image: barnabas"));
         AssertAdvertised(9092, 29092);
     }
 
-    [BrokerFact(Need.Program, Need.Kcat)]
+    [BrokerFact(Need.Kcat)]
     public void Kubernetes_environment_advertises_the_pod_name()
     {
         StartWithContainerEnvironment(Snippets.With("docs/deploy/kubernetes.md", "svc.cluster.local"));
@@ -105,7 +105,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         Assert.Contains("Barnabas.Broker.csproj", File.ReadAllText(runner.At("orders/orders.csproj")));
     }
 
-    [BrokerFact(Need.Program, Need.Kafka), Trait("Category", "Slow")]
+    [BrokerFact(Need.Kafka), Trait("Category", "Slow")]
     public void Kafka_and_Barnabas_alternate_on_the_same_configuration_and_directory()
     {
         var commands = Snippets.Commands(Snippets.With("docs/deploy/migrate-from-kafka.md", "kafka-server-start.sh"));

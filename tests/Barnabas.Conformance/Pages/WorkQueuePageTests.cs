@@ -24,7 +24,7 @@ public sealed class WorkQueuePageTests : IDisposable
         }
     }
 
-    [BrokerFact(Need.Linux, Need.Program)]
+    [BrokerFact(Need.Linux)]
     public void Record_is_accepted_only_after_its_reader_has_taken_it()
     {
         _runner.Start("barnabas start --listen 9092");

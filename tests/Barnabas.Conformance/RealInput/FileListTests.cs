@@ -9,7 +9,7 @@ public sealed class FileListTests
 {
     private const int MinBytes = 1_000_000;
 
-    [BrokerFact(Need.Kcat, Need.DpkgQuery, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerFact(Need.Kcat, Need.DpkgQuery)]
     [Trait("Category", "Slow")]
     public void File_lists_survive_every_codec_and_kill_9()
     {
@@ -50,7 +50,7 @@ public sealed class FileListTests
 
     private static ProxyAction Record(byte[] frame, ConcurrentDictionary<(uint Crc, int Attributes), bool> sent)
     {
-        if (frame[0] == 0 && frame[1] == (int)Api.Produce)
+        if (frame[0] == 0 && frame[1] == (int)Barnabas.Messages.ApiKey.Produce)
         {
             foreach (var batch in Batch.FindInFrame(frame))
             {

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Releases;
 internal sealed class ReleasedClusters : IDisposable
 {
     private readonly string _program;
-    private readonly TemporaryFolder _files = new();
+    private readonly TempFolder _files = new();
 
     /// <summary>Starts both clusters on the subfolders of a data folder, which may be empty.</summary>
     public ReleasedClusters(string program, string data)

@@ -34,7 +34,7 @@ public sealed class ReleasedDirectoryTests
         }
     }
 
-    [ProgramTheory(Api.CreateTopics), MemberData(nameof(Archives))]
+    [ProgramTheory, MemberData(nameof(Archives))]
     public async Task Records_offsets_users_ACLs_and_quotas_of_a_release_are_intact(string release, int nodeCount, bool isKilled)
     {
         var name = $"{release}{Corpus.ClusterNameMarker}{nodeCount}-{(isKilled ? "killed" : "clean")}";
@@ -43,7 +43,7 @@ public sealed class ReleasedDirectoryTests
             await CreateArchiveAsync(name, nodeCount, isKilled);
         }
 
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var entry = Corpus.Unpack(name, folder.Path);
         var nodes = Start(nodeCount, entry.DataDirectory, Checkout.Program);
         try
@@ -89,7 +89,7 @@ public sealed class ReleasedDirectoryTests
 
     private static async Task CreateArchiveAsync(string name, int nodeCount, bool isKilled)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var nodes = Start(nodeCount, folder.Path, ReleasedProgram.Path);
         try
         {

@@ -19,7 +19,7 @@ public sealed class ReleasedFeatureTests
             ? [$"{release}{Corpus.FeatureNameMarker}-clean", $"{release}{Corpus.FeatureNameMarker}-killed"]
             : [])];
 
-    [ProgramTheory(Api.CreateTopics), MemberData(nameof(Archives))]
+    [ProgramTheory, MemberData(nameof(Archives))]
     public void Schedules_share_groups_mirrors_and_captures_of_a_release_continue(string name)
     {
         var isKilled = name.EndsWith("-killed", StringComparison.Ordinal);
@@ -28,7 +28,7 @@ public sealed class ReleasedFeatureTests
             CreateArchive(name, isKilled);
         }
 
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var entry = Corpus.Unpack(name, folder.Path);
         Assert.Equal(isKilled, Directory.Exists(Path.Combine(entry.DataDirectory, "target", "barnabas-journal")));
         using var clusters = new ReleasedClusters(Checkout.Program, entry.DataDirectory);
@@ -80,7 +80,7 @@ public sealed class ReleasedFeatureTests
 
     private static void CreateArchive(string name, bool isKilled)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var clusters = new ReleasedClusters(ReleasedProgram.Path, folder.Path);
         Fill(clusters);
         var dump = Describe(clusters);

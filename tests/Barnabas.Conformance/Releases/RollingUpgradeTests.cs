@@ -29,7 +29,7 @@ public sealed class RollingUpgradeTests
     }
 
     /// <summary>BARNABAS_OTHER_PROGRAM replaces the last release with another executable.</summary>
-    [ProgramFact(Api.CreateTopics)]
+    [ProgramFact]
     public async Task Cluster_of_the_last_release_is_upgraded_and_downgraded_under_load()
     {
         var released = Environment.GetEnvironmentVariable("BARNABAS_OTHER_PROGRAM") ?? ReleasedProgram.Path;

@@ -5,7 +5,6 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Schedules;
 

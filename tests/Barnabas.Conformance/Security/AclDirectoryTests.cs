@@ -11,10 +11,10 @@ public sealed class AclDirectoryTests
 {
     private const string Authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-    [PeerFact(Need.Kafka, Need.Program)]
+    [PeerFact(Need.Kafka)]
     public void Acls_move_between_Kafka_and_Barnabas()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var port = Ports.Take();
         BrokerProcess Start(BrokerKind kind, string superUser) => BrokerProcess.Start(
             kind, new Dictionary<string, string> { ["authorizer.class.name"] = Authorizer, ["super.users"] = superUser }, folder.At("data"),
@@ -22,7 +22,7 @@ public sealed class AclDirectoryTests
 
         using (var kafka = Start(BrokerKind.Kafka, "User:ANONYMOUS"))
         {
-            using var connection = new MessageConnection(kafka.Port);
+            using var connection = new WireClient(kafka.Port);
             Create(connection, "seen", "hidden");
             Allow(connection, "seen");
             kafka.Terminate();
@@ -31,7 +31,7 @@ public sealed class AclDirectoryTests
         // The client is not a super user here, so only the ACL applies.
         using (var barnabas = Start(BrokerKind.Barnabas, "User:nobody"))
         {
-            using var connection = new MessageConnection(barnabas.Port);
+            using var connection = new WireClient(barnabas.Port);
             Assert.Equal([ErrorCode.None, ErrorCode.TopicAuthorizationFailed], Describe(connection, "seen", "hidden"));
             barnabas.Terminate();
             Assert.DoesNotContain("allows every operation", barnabas.Process.Output);
@@ -39,14 +39,14 @@ public sealed class AclDirectoryTests
 
         using (var barnabas = Start(BrokerKind.Barnabas, "User:ANONYMOUS"))
         {
-            using var connection = new MessageConnection(barnabas.Port);
+            using var connection = new WireClient(barnabas.Port);
             Allow(connection, "hidden");
             barnabas.Terminate();
         }
 
         using (var kafka = Start(BrokerKind.Kafka, "User:ANONYMOUS"))
         {
-            using var connection = new MessageConnection(kafka.Port);
+            using var connection = new WireClient(kafka.Port);
 
             // Kafka accepts clients before it has loaded its ACLs.
             Polling.Until(() => connection.Call<DescribeAclsResponse>(
@@ -60,7 +60,7 @@ public sealed class AclDirectoryTests
         }
     }
 
-    private static void Create(MessageConnection connection, params string[] topics) => Assert.All(
+    private static void Create(WireClient connection, params string[] topics) => Assert.All(
         connection.Call<CreateTopicsResponse>(
             new CreateTopicsRequest
             {
@@ -70,7 +70,7 @@ public sealed class AclDirectoryTests
             7).Topics,
         topic => Assert.Equal(ErrorCode.None, topic.ErrorCode));
 
-    private static void Allow(MessageConnection connection, string topic) =>
+    private static void Allow(WireClient connection, string topic) =>
         Assert.Equal(ErrorCode.None, connection.Call<CreateAclsResponse>(
         new CreateAclsRequest
         {
@@ -81,7 +81,7 @@ public sealed class AclDirectoryTests
         },
         3).Results[0].ErrorCode);
 
-    private static IEnumerable<ErrorCode> Describe(MessageConnection connection, params string[] topics) =>
+    private static IEnumerable<ErrorCode> Describe(WireClient connection, params string[] topics) =>
         connection.Call<MetadataResponse>(
         new MetadataRequest
         {

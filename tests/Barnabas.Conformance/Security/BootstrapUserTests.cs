@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Security;
 /// <summary>Tests <c>barnabas start --user</c>, which requires a password from the cluster's first moment.</summary>
 public sealed class BootstrapUserTests : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
 
     [ProgramFact]
     public void New_cluster_accepts_only_its_first_user()

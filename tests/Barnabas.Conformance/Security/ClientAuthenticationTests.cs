@@ -17,7 +17,7 @@ namespace Barnabas.Conformance.Security;
 /// </summary>
 public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : IClassFixture<AuthenticationFixture>
 {
-    [BrokerFact(Apis = [Api.CreateTopics])]
+    [BrokerFact]
     public Task Barnabas_Client() => Task.WhenAll(cases.All("own").Select(async testCase =>
     {
         await Send(testCase.Password);
@@ -60,12 +60,12 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
         }
     });
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka)]
     public void Java() => Run(
         [.. cases.All("java"), .. cases.Brief("java")], "java/Logins.java", "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
         ApacheKafka.LogOption, "-cp", ApacheKafka.ClassPath);
 
-    [BrokerFact(Apis = [Api.CreateTopics])]
+    [BrokerFact]
     public void Confluent_Kafka() => RunAll([.. cases.All("confluent"), .. cases.Brief("confluent")], testCase =>
     {
         var settings = Settings(testCase, testCase.Password);
@@ -107,7 +107,7 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
     }
 
     /// <summary>A wrong password is not tested, because kcat does not distinguish it from an unreachable broker.</summary>
-    [BrokerFact(Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kcat)]
     public void Kcat_on_an_older_librdkafka() => RunAll(cases.All("kcat"), testCase =>
     {
         string[] options =
@@ -117,10 +117,10 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
             $"{testCase.Name}\n", Command.Run("kcat", ["-C", "-t", testCase.Topic, "-o", "beginning", "-e", .. options]).Succeeded().Text);
     });
 
-    [BrokerFact(Need.Node, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Node)]
     public void Kafkajs() => Run([.. cases.All("kafkajs"), .. cases.Brief("kafkajs")], "node/logins.mjs", "node");
 
-    [BrokerFact(Need.KafkaPython, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.KafkaPython)]
     public void Kafka_python() => Run(cases.All("python"), "python/logins.py", "/usr/bin/python3");
 
     private static void RunAll(IReadOnlyList<AuthenticationCase> all, Action<AuthenticationCase> run)
@@ -219,7 +219,7 @@ public sealed class AuthenticationFixture : IDisposable
         new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private const string ScramUser = "carol";
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
     private readonly BrokerProcess broker;
     private readonly int saslPort = Ports.Take(), shortSessionPort = Ports.Take(), certificatePort = Ports.Take();
 
@@ -248,7 +248,7 @@ public sealed class AuthenticationFixture : IDisposable
         AddUser(ScramUser);
     }
 
-    internal TemporaryFolder Folder => folder;
+    internal TempFolder Folder => folder;
 
     public void Dispose()
     {

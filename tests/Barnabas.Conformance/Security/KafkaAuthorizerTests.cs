@@ -14,7 +14,7 @@ public sealed class KafkaAuthorizerTests
     [PeerFact(Need.Kafka)]
     public void Kafkas_authorizer_matches_the_recorded_results()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var input = folder.At("rules.txt");
         File.WriteAllText(input, string.Concat(RandomAclCase.Generate(200, seed: 2024).Select(rules => rules.Serialize())));
         var program = Checkout.At("tests/Barnabas.Conformance/clients/java/AccessJudge.java");

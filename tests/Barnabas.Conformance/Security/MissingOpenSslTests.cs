@@ -11,10 +11,10 @@ public sealed class MissingOpenSslTests
         "for f in $(ldconfig -p | sed -n 's/.*=> \\(.*lib\\(ssl\\|crypto\\)[.]so.*\\)/\\1/p'); "
             + "do mount --bind /dev/null \"$f\" || exit 99; done; exec \"$0\" \"$@\"";
 
-    [BrokerFact(Need.Program, Need.Root, Need.Linux)]
+    [BrokerFact(Need.Root, Need.Linux)]
     public void Without_OpenSSL_a_TLS_listener_fails_with_one_line_and_plaintext_works()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         File.WriteAllText(folder.At("node.pem"), new TestCertificateAuthority().IssueKeystore());
         var port = Ports.Take();
         using (var failed = Start(folder, "--config", $"listeners=SSL://127.0.0.1:{port}", "--config", "security.inter.broker.protocol=SSL",
@@ -31,10 +31,10 @@ public sealed class MissingOpenSslTests
     }
 
     /// <summary>Covers every place where a command first hashes, signs or encrypts.</summary>
-    [BrokerFact(Need.Program, Need.Root, Need.Linux)]
+    [BrokerFact(Need.Root, Need.Linux)]
     public void Without_OpenSSL_commands_that_need_it_fail_with_advice_and_the_broker_survives()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var (scram, password) =
             (SaslSettings.Write(folder, "scram", SaslSettings.Client("SCRAM-SHA-512")), SaslSettings.Write(folder, "password", "s3cret"));
         var port = Ports.Take();
@@ -65,7 +65,7 @@ public sealed class MissingOpenSslTests
         }
     }
 
-    private static ChildProcess Start(TemporaryFolder folder, params string[] arguments) =>
+    private static ChildProcess Start(TempFolder folder, params string[] arguments) =>
         ChildProcess.Start("unshare", ["-m", "sh", "-c", Script, Checkout.Program, "start", "--data", folder.At("data"), .. arguments]);
 
     private static bool IsListening(int port)

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Security;
 /// </summary>
 public sealed class NodeAuthorizationTests : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
 
     [ProgramTheory]
     [InlineData("SASL_PLAINTEXT", "SASL_PLAINTEXT", "User:node", "User:node")]

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Security;
 public sealed partial class PageTests : IDisposable
 {
     private const string StartPrefix = "barnabas start ", FailsMarker = "# fails";
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
     private readonly Dictionary<string, string> path;
 
     public PageTests()
@@ -28,7 +28,7 @@ public sealed partial class PageTests : IDisposable
         }
     }
 
-    [VirtualHostsFact(Need.Program)]
+    [VirtualHostsFact]
     public void Quickstart_creates_users_and_ACLs_in_at_most_ten_commands()
     {
         string[] commands = [.. Snippets.Under("docs/secure/authentication.md", "Quickstart").SelectMany(Snippets.Commands)];

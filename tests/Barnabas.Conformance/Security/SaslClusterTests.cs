@@ -6,7 +6,7 @@ namespace Barnabas.Conformance.Security;
 /// <summary>Tests SASL between nodes, including Apache Kafka's.</summary>
 public sealed class SaslClusterTests : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
     private readonly TestCertificateAuthority authority = new();
 
     private static readonly string[] KcatSaslOptions =
@@ -16,7 +16,7 @@ public sealed class SaslClusterTests : IDisposable
     ];
 
     [ConfigKey("sasl.mechanism.controller.protocol"), ConfigKey("sasl.mechanism.inter.broker.protocol")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Three_combined_nodes_authenticate_and_replicate()
     {
         // Sessions expire during the test, so the nodes must reauthenticate.
@@ -32,7 +32,7 @@ public sealed class SaslClusterTests : IDisposable
         }
     }
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Barnabas_broker_joins_a_Kafka_cluster_over_TLS()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka, OverTls());
@@ -40,7 +40,7 @@ public sealed class SaslClusterTests : IDisposable
         CheckReplication(kafka, barnabas);
     }
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Kafka_broker_joins_a_Barnabas_cluster_over_TLS()
     {
         using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas, OverTls());
@@ -48,7 +48,7 @@ public sealed class SaslClusterTests : IDisposable
         CheckReplication(barnabas, kafka);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka)]
     public void Users_and_tokens_in_a_directory_written_by_Kafka_can_authenticate()
     {
         using var kafka = BrokerProcess.Start(

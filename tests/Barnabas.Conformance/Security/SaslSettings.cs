@@ -1,4 +1,5 @@
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Security;
 
@@ -17,7 +18,7 @@ internal static class SaslSettings
     ];
 
     /// <summary>Writes a file that only its owner can read, and returns its path.</summary>
-    public static string Write(TemporaryFolder folder, string name, params string[] settings)
+    public static string Write(TempFolder folder, string name, params string[] settings)
     {
         var file = folder.At(name);
         File.WriteAllLines(file, settings);

@@ -11,13 +11,13 @@ namespace Barnabas.Conformance.Security;
 /// <summary>Tests a broker that requires SASL with Kafka's tools and the command line.</summary>
 public sealed class SaslTests : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
     private readonly KafkaTools tools = new();
     private readonly Lazy<BrokerProcess> broker = new(() => BrokerProcess.Start(SaslSettings.Broker()));
 
     private string Bootstrap => broker.Value.Bootstrap;
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka)]
     public void Kafkas_tools_authenticate_with_each_mechanism_and_fail_with_a_wrong_password()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
@@ -43,7 +43,7 @@ public sealed class SaslTests : IDisposable
         Assert.Contains("invalid credentials", deleted.Text + deleted.Errors);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka)]
     public void Kafkas_delegation_token_tool_works_unchanged()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));

@@ -29,7 +29,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     [BrokerFact(Need.Kafka)]
     public void Frequent_key_updates_lose_no_records()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         File.WriteAllText(
             folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");
         var client = fixture.JavaClient(fixture.Authority.Issue());
@@ -48,7 +48,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
 /// <summary>A broker whose second listener requires mTLS, and the files for its clients.</summary>
 public sealed class TlsFixture : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempFolder _folder = new();
     private readonly Lazy<BrokerProcess> _broker;
     private readonly int _port = Ports.Take();
     private int _clients;

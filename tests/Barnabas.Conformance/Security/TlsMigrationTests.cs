@@ -14,11 +14,11 @@ public sealed class TlsMigrationTests
     private const int Nodes = 3;
     private const string Topic = "kept", Cluster = "CtlsRoundsAAAAAAAAAAAA";
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka)]
     [ConfigKey("security.inter.broker.protocol")]
     public async Task Rolling_migration_to_TLS_loses_no_record()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var authority = new TestCertificateAuthority();
         File.WriteAllText(folder.At("authority.pem"), authority.Pem);
         File.WriteAllText(folder.At("client.pem"), authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=client" }));
@@ -57,7 +57,7 @@ public sealed class TlsMigrationTests
     /// </summary>
     private static void CreateTopic(Node node)
     {
-        using var connection = new MessageConnection(node.Plain);
+        using var connection = new WireClient(node.Plain);
         var response = connection.Call<CreateTopicsResponse>(new CreateTopicsRequest
         {
             TimeoutMs = 60_000,
@@ -93,7 +93,7 @@ public sealed class TlsMigrationTests
         await working;
     }
 
-    private static async Task<List<int>> ReadAll(TemporaryFolder folder, List<Node> nodes, int count)
+    private static async Task<List<int>> ReadAll(TempFolder folder, List<Node> nodes, int count)
     {
         var options = new ConsumerOptions
         {
@@ -115,7 +115,7 @@ public sealed class TlsMigrationTests
         return read;
     }
 
-    private static T Options<T>(TemporaryFolder folder, List<Node> nodes, bool isSecure)
+    private static T Options<T>(TempFolder folder, List<Node> nodes, bool isSecure)
         where T : ClientOptions, new()
     {
         var options = new T { BootstrapServers = Bootstrap(nodes, isSecure) };
@@ -127,7 +127,7 @@ public sealed class TlsMigrationTests
         return options;
     }
 
-    private static void EnableTls(ClientSecurity security, TemporaryFolder folder) =>
+    private static void EnableTls(ClientSecurity security, TempFolder folder) =>
         (security.UseTls, security.CaFile, security.CertificateFile) = (true, folder.At("authority.pem"), folder.At("client.pem"));
 
     private static string Bootstrap(List<Node> nodes, bool isSecure) =>
@@ -147,7 +147,7 @@ public sealed class TlsMigrationTests
     }
 
     /// <summary>A combined broker and controller. Owned by the test.</summary>
-    private sealed class Node(int id, TemporaryFolder folder, TestCertificateAuthority authority) : IDisposable
+    private sealed class Node(int id, TempFolder folder, TestCertificateAuthority authority) : IDisposable
     {
         private const string JvmOptions = "-Xms256m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1";
         private const int EndedBySignal = 128 + ChildProcess.SigTerm;

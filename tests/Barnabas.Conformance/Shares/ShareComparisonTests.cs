@@ -45,7 +45,7 @@ public sealed class ShareComparisonTests
 
     private static List<(string Step, string Response)> Run(BrokerKind first, BrokerKind second)
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var (transcript, controllerPort) = (new Transcript(), Ports.Take());
         using (var broker = BrokerProcess.Start(first, Settings, folder.At("data"), controllerPort))
         {

@@ -176,7 +176,7 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
     private void ReadCommitted()
     {
         Prepare("t", [], ("share.isolation.level", "read_committed"));
-        using var connection = new MessageConnection(port);
+        using var connection = new WireClient(port);
         var transactions = new TransactionProducer(connection);
         foreach (var (id, commit) in ((string, bool?)[])[("first", true), ("aborted", false), ("third", true), ("open", null)])
         {

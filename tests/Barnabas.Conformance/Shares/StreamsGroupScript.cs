@@ -163,7 +163,7 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
     // The member has had one of the two partitions since the old epoch.
     private void Commits(string member, int oldEpoch, int currentEpoch, params (string Topic, int Index)[] both)
     {
-        using var other = new MessageConnection(port);
+        using var other = new WireClient(port);
         var producer = new TransactionProducer(other).Begin(_group);
         foreach (var epoch in (int[])[oldEpoch, currentEpoch, currentEpoch + 1, -1])
         {

@@ -6,44 +6,26 @@ namespace Barnabas.Conformance.Support;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class BrokerFactAttribute : FactAttribute
 {
-    private readonly Need[] needs;
-
-    public BrokerFactAttribute(params Need[] needs) => Skip = Target.GetSkipReason(this.needs = needs, []);
-
-    /// <summary>The APIs that the broker must advertise. The test is skipped otherwise.</summary>
-    public Api[] Apis
-    {
-        get;
-        set => Skip = Target.GetSkipReason(needs, field = value);
-    } = [];
+    public BrokerFactAttribute(params Need[] needs) => Skip = Target.GetSkipReason(needs);
 }
 
 /// <summary>A theory about the broker under test. Skipped, with the reason, if a prerequisite is missing.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class BrokerTheoryAttribute : TheoryAttribute
 {
-    private readonly Need[] needs;
-
-    public BrokerTheoryAttribute(params Need[] needs) => Skip = Target.GetSkipReason(this.needs = needs, []);
-
-    /// <summary>The APIs that the broker must advertise. The test is skipped otherwise.</summary>
-    public Api[] Apis
-    {
-        get;
-        set => Skip = Target.GetSkipReason(needs, field = value);
-    } = [];
+    public BrokerTheoryAttribute(params Need[] needs) => Skip = Target.GetSkipReason(needs);
 }
 
-/// <summary>A fact about the barnabas executable. Skipped when the target is Kafka.</summary>
+/// <summary>A fact about the barnabas executable. Skipped when the target is Kafka or a prerequisite is missing.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramFactAttribute : FactAttribute
 {
-    public ProgramFactAttribute(params Api[] apis) => Skip = Target.GetProgramSkipReason(apis);
+    public ProgramFactAttribute(params Need[] needs) => Skip = Target.GetProgramSkipReason(needs);
 }
 
-/// <summary>A theory about the barnabas executable. Skipped when the target is Kafka.</summary>
+/// <summary>A theory about the barnabas executable. Skipped when the target is Kafka or a prerequisite is missing.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramTheoryAttribute : TheoryAttribute
 {
-    public ProgramTheoryAttribute(params Api[] apis) => Skip = Target.GetProgramSkipReason(apis);
+    public ProgramTheoryAttribute(params Need[] needs) => Skip = Target.GetProgramSkipReason(needs);
 }

@@ -1,3 +1,5 @@
+using Barnabas.Shared;
+
 namespace Barnabas.Conformance.Support;
 
 /// <summary>Shares one broker and Kafka's tools among the tests of a collection, which run sequentially.</summary>

@@ -23,7 +23,7 @@ internal enum BrokerKind
 /// </summary>
 internal sealed class BrokerProcess : IDisposable
 {
-    private readonly TemporaryFolder? _tempFolder;
+    private readonly TempFolder? _tempFolder;
     private readonly Dictionary<string, string> _settings;
     private readonly string _extraListeners;
     private ChildProcess? process;
@@ -42,7 +42,7 @@ internal sealed class BrokerProcess : IDisposable
     {
         Kind = kind;
         ControllerPort = controllerPort;
-        _tempFolder = new TemporaryFolder();
+        _tempFolder = new TempFolder();
         DataFolder = dataFolder ?? _tempFolder.At("data");
         _settings = Defaults();
         foreach (var setting in kind == BrokerKind.Barnabas ? Target.Settings : [])

@@ -7,7 +7,7 @@ internal sealed class JavaProgram : IDisposable
 {
     private static readonly string[] FastStart = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
-    private readonly TemporaryFolder _classes = new();
+    private readonly TempFolder _classes = new();
     private readonly string _classPath;
 
     /// <summary>Compiles the sources through the compiler module, because a Java runtime may not include the javac executable.</summary>

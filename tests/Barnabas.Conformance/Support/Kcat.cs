@@ -1,3 +1,5 @@
+using Barnabas.Shared;
+
 namespace Barnabas.Conformance.Support;
 
 /// <summary>Runs kcat. Stateless.</summary>

@@ -13,7 +13,7 @@ internal sealed partial class LoopFileSystem : IDisposable
 {
     private const uint Shutdown = 0x8004587d; // FS_IOC_SHUTDOWN
     private const uint NoLogFlush = 2;
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
     private bool isMounted;
 
     /// <summary>Creates and mounts the file system. Its journal is committed only on a sync or after ten minutes.</summary>
@@ -137,7 +137,7 @@ internal static class PowerCuts
     /// <summary>The reason to skip the tests, or null.</summary>
     public static string? SkipReason => Environment.GetEnvironmentVariable(Option) is null
         ? $"set {Option} to the number of power failures to simulate"
-        : Target.GetSkipReason([Need.Root], []) ?? LoopFileSystem.SkipReason;
+        : Target.GetSkipReason([Need.Root]) ?? LoopFileSystem.SkipReason;
 }
 
 /// <summary>A theory that simulates power failures. Skipped, with the reason, if that is not possible.</summary>

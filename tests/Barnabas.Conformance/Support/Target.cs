@@ -8,8 +8,6 @@ namespace Barnabas.Conformance.Support;
 /// </summary>
 internal static class Target
 {
-    private static readonly Lazy<Dictionary<int, (int Lowest, int Newest)>> Served = new(QueryServedApis);
-
     public static BrokerKind Kind { get; } =
         Environment.GetEnvironmentVariable("BARNABAS_CONFORMANCE_TARGET") == "kafka" ? BrokerKind.Kafka : BrokerKind.Barnabas;
 
@@ -22,32 +20,9 @@ internal static class Target
             .Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(setting => setting.Split('=', 2))];
 
     /// <summary>Returns the reason to skip a test of the barnabas executable, or null.</summary>
-    public static string? GetProgramSkipReason(Api[] apis) =>
-        Kind == BrokerKind.Kafka ? "applies only to Barnabas" : GetSkipReason([], [Api.ApiVersions, .. apis]);
+    public static string? GetProgramSkipReason(Need[] needs) =>
+        Kind == BrokerKind.Kafka ? "applies only to Barnabas" : Needs.GetSkipReason(needs);
 
     /// <summary>Returns the reason to skip a test with these needs, or null.</summary>
-    public static string? GetSkipReason(Need[] needs, Api[] apis)
-    {
-        var reason = Needs.GetSkipReason([Kind == BrokerKind.Kafka ? Need.Kafka : Need.Program, .. needs]);
-        if (reason is not null || Kind == BrokerKind.Kafka)
-        {
-            return reason;
-        }
-
-        var missing = apis.Where(api => !Served.Value.ContainsKey((int)api)).ToList();
-        return missing.Count == 0 ? null : $"not advertised yet: {string.Join(", ", missing)}";
-    }
-
-    private static Dictionary<int, (int Lowest, int Newest)> QueryServedApis()
-    {
-        try
-        {
-            using var broker = BrokerProcess.Start();
-            return RawConnection.ApiVersions(broker.Port);
-        }
-        catch (InvalidOperationException)
-        {
-            return []; // The broker does not start, so no API is available.
-        }
-    }
+    public static string? GetSkipReason(Need[] needs) => Needs.GetSkipReason(Kind == BrokerKind.Kafka ? [Need.Kafka, .. needs] : needs);
 }

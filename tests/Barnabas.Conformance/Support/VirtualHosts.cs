@@ -120,6 +120,5 @@ internal sealed class VirtualHosts : IDisposable
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class VirtualHostsFactAttribute : FactAttribute
 {
-    public VirtualHostsFactAttribute(params Need[] needs) =>
-        Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.GetSkipReason(needs, []) ?? VirtualHosts.SkipReason;
+    public VirtualHostsFactAttribute(params Need[] needs) => Skip = Target.GetProgramSkipReason(needs) ?? VirtualHosts.SkipReason;
 }

@@ -16,7 +16,7 @@ internal sealed class WorkloadProcess : IDisposable
     /// <summary>The partition count of <see cref="Topic"/>.</summary>
     public const int Partitions = 9;
 
-    private readonly TemporaryFolder _state = new();
+    private readonly TempFolder _state = new();
     private readonly ChildProcess _process;
     private int _commands;
 

@@ -10,7 +10,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
 
     private BrokerProcess Broker => fixture.Broker;
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics, Api.Produce, Api.Fetch, Api.ListOffsets])]
+    [BrokerFact(Need.Kafka)]
     public void Console_producer_and_consumer_round_trip_records()
     {
         var topic = fixture.NewName("console");
@@ -22,7 +22,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
         Assert.Equal(["k1\tone", "k2\ttwo", "k3\tthree"], all.Trim().Split('\n').Order());
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerFact(Need.Kafka)]
     public void Console_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("console");
@@ -34,7 +34,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
         Assert.Equal("one\ntwo\nthree\n", fixture.RunTool("console-consumer", "--topic", topic, "--from-beginning", "--max-messages", "3"));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.InitProducerId])]
+    [BrokerFact(Need.Kafka)]
     public void Verifiable_producer_and_consumer_count_every_record()
     {
         var topic = fixture.NewName("verifiable");
@@ -47,7 +47,7 @@ public sealed class ClientToolTests(BrokerFixture fixture)
         Assert.Contains("\"success\":true", consumed);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerFact(Need.Kafka)]
     public void Performance_tools_transfer_every_record()
     {
         var topic = fixture.NewName("perf");

@@ -8,7 +8,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
 {
     private BrokerProcess Broker => fixture.Broker;
 
-    [BrokerFact(Need.Kafka, Apis = [Api.Metadata])]
+    [BrokerFact(Need.Kafka)]
     public void Broker_api_versions_tool_lists_the_versions()
     {
         var text = fixture.RunTool("broker-api-versions");
@@ -17,7 +17,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
         Assert.Contains("ApiVersions(18): 0 to 5 [usable: 4]", text.Replace("0 to 4 [", "0 to 5 ["));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.DescribeCluster])]
+    [BrokerFact(Need.Kafka)]
     public void Cluster_tool_shows_the_cluster_ID_and_endpoints()
     {
         var properties = File.ReadLines(Path.Combine(Broker.DataFolder, "meta.properties"));
@@ -29,7 +29,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
             fixture.Tools.Run("cluster", "list-endpoints", "--bootstrap-controller", Broker.BootstrapController));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.UpdateFeatures])]
+    [BrokerFact(Need.Kafka)]
     public void Features_are_described_and_changed()
     {
         var described = fixture.RunTool("features", "describe");
@@ -41,7 +41,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
         Assert.Equal(1, fixture.Tools.RunWithInput("", "features", tooHigh).ExitCode);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.DescribeCluster])]
+    [BrokerFact(Need.Kafka)]
     public void ACL_and_election_tools_work_without_an_authorizer_or_pending_elections()
     {
         var acls = fixture.Tools.RunWithInput("", "acls", "--bootstrap-server", Broker.Bootstrap, "--list");
@@ -50,7 +50,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
         Assert.DoesNotContain("Exception", elected);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.DescribeQuorum])]
+    [BrokerFact(Need.Kafka)]
     public void Quorum_tool_shows_one_voter_through_the_broker_and_the_controller()
     {
         var endpoint = $"CONTROLLER://127.0.0.1:{Broker.ControllerPort}";

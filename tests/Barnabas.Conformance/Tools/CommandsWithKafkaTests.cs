@@ -9,7 +9,7 @@ namespace Barnabas.Conformance.Tools;
 /// <summary>Checks that the barnabas commands also work against Apache Kafka.</summary>
 public sealed class CommandsWithKafkaTests
 {
-    [BrokerFact(Need.Kafka, Need.Program), Trait("Category", "Slow")]
+    [BrokerFact(Need.Kafka), Trait("Category", "Slow")]
     public void Config_txn_bench_doctor_cluster_and_migrate_commands_work_against_Kafka()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Kafka, new Dictionary<string, string>
@@ -29,7 +29,7 @@ public sealed class CommandsWithKafkaTests
         Assert.Contains("did you mean log.cleaner.threads?", Run("config", "set", "broker", "all", "log.cleaner.thread=2").Errors);
         Run("config", "set", "broker", "all", "log.cleaner.threads=2").Succeeded();
 
-        using (var connection = new MessageConnection(broker.Port))
+        using (var connection = new WireClient(broker.Port))
         {
             var producers = new TransactionProducer(connection);
             producers.Produce("till", producers.Begin("till"), 0, partition: 0);
@@ -71,7 +71,7 @@ public sealed class CommandsWithKafkaTests
     private static void CheckMigration(BrokerProcess kafka)
     {
         CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", kafka.Bootstrap]);
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         var (lines, file) = (File.ReadAllLines(kafka.PropertiesFile), folder.At("server.properties"));
 
         File.WriteAllText(file, string.Join("\r\n", lines), new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));

@@ -10,7 +10,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
 {
     private const string Consumer = "group.protocol=consumer";
 
-    [BrokerFact(Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerFact(Need.Kafka)]
     public void Console_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("consumer-topic");
@@ -28,7 +28,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
         Assert.Contains("was successful", fixture.RunTool("consumer-groups", "--delete", "--group", group));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerFact(Need.Kafka)]
     public void Active_group_is_described_with_members_state_and_epochs()
     {
         var topic = fixture.NewName("live-topic");
@@ -45,7 +45,7 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
         Assert.Contains("GroupNotEmptyException", rejected.Text + rejected.Errors);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerFact(Need.Kafka)]
     public void Verifiable_consumer_counts_every_record_with_both_assignors()
     {
         var topic = fixture.NewName("verifiable-consumer");

@@ -6,10 +6,10 @@ namespace Barnabas.Conformance.Tools;
 /// <summary>Tests Kafka's log directory tools against a broker with two directories.</summary>
 public sealed class DirectoryToolTests
 {
-    [BrokerFact(Need.Kafka, Apis = [Api.AlterReplicaLogDirs, Api.DescribeLogDirs])]
+    [BrokerFact(Need.Kafka)]
     public void Replicas_move_between_directories_and_are_described_there()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var tools = new KafkaTools();
         var (a, b) = (folder.At("a"), folder.At("b"));
         using var broker = BrokerProcess.Start(new Dictionary<string, string> { ["log.dirs"] = $"{a},{b}" });

@@ -11,7 +11,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
     private static readonly string[] Problems =
         ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Dump_log_reads_every_file_of_a_used_data_directory()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
@@ -43,13 +43,13 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         Assert.True(running > 10, $"only {running} files");
     }
 
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics, Api.DescribeQuorum])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Metadata_shell_reads_the_metadata_log()
     {
         using var broker = BrokerProcess.Start();
         fixture.Tools.Run("topics", "--bootstrap-server", broker.Bootstrap, "--create", "--topic", "seen", "--config", "retention.ms=4444");
         broker.Terminate();
-        using var copy = new TemporaryFolder();
+        using var copy = new TempFolder();
         var log = copy.At("00000000000000000000.log");
         File.Copy(Path.Combine(broker.DataFolder, "__cluster_metadata-0", "00000000000000000000.log"), log);
         AssertShellOutput("seen", log, "ls", "/image/topics/byName");

@@ -6,7 +6,7 @@ namespace Barnabas.Conformance.Tools;
 [Collection(ToolsCollection.Name)]
 public sealed class GroupToolTests(BrokerFixture fixture)
 {
-    [BrokerFact(Need.Kafka, Apis = [Api.JoinGroup, Api.ListGroups, Api.DeleteGroups, Api.OffsetDelete])]
+    [BrokerFact(Need.Kafka)]
     public void Groups_are_listed_described_reset_and_deleted()
     {
         var topic = fixture.NewName("group-topic");

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Tools;
 [Collection(ToolsCollection.Name)]
 public sealed class RecordCommandTests(BrokerFixture fixture)
 {
-    [BrokerFact(Need.Kafka, Need.Program, Apis = [Api.Produce, Api.Fetch])]
+    [BrokerFact(Need.Kafka)]
     public void Consume_reads_every_codec_of_the_Java_producer()
     {
         var topic = fixture.NewName("compressed");
@@ -22,7 +22,7 @@ public sealed class RecordCommandTests(BrokerFixture fixture)
         Assert.Equal(codecs.Order(), Lines(Barnabas("consume", topic, "--from", "start", "--count", $"{codecs.Length}")).Order());
     }
 
-    [BrokerFact(Need.Linux, Need.Kafka, Need.Program, Apis = [Api.Produce, Api.Fetch])]
+    [BrokerFact(Need.Linux, Need.Kafka)]
     public void Timestamps_are_preserved_in_a_time_zone_other_than_UTC()
     {
         var (topic, copy) = (fixture.NewName("times"), fixture.NewName("times"));

@@ -8,7 +8,7 @@ public sealed class TopicToolTests(BrokerFixture fixture)
 {
     private BrokerProcess Broker => fixture.Broker;
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics, Api.DeleteTopics, Api.CreatePartitions, Api.DescribeConfigs])]
+    [BrokerFact(Need.Kafka)]
     public void Topics_are_created_described_extended_listed_and_deleted()
     {
         var topic = fixture.NewName("tool-topic");
@@ -33,7 +33,7 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         Assert.DoesNotContain(topic, fixture.RunToolUntil(text => !text.Contains(topic), "topics", "--list"));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics, Api.DescribeConfigs, Api.IncrementalAlterConfigs])]
+    [BrokerFact(Need.Kafka)]
     public void Configs_of_topics_and_brokers_are_changed_shown_and_removed()
     {
         var topic = fixture.NewName("tool-configs");
@@ -57,7 +57,7 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         Assert.Contains("All configs for broker 1 are:", fixture.RunTool("configs", ["--describe", "--all", .. broker]));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.Produce, Api.ListOffsets, Api.DeleteRecords])]
+    [BrokerFact(Need.Kafka)]
     public void Offsets_are_shown_and_records_deleted()
     {
         var topic = fixture.NewName("tool-offsets");
@@ -70,7 +70,7 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         fixture.RunTool("get-offsets", "--topic", topic, "--time", "max-timestamp");
         fixture.RunTool("get-offsets", "--topic", topic, "--time", "0");
 
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         File.WriteAllText(folder.At("delete.json"),
             $$"""{"partitions": [{"topic": "{{topic}}", "partition": 0, "offset": -1}], "version": 1}""");
         Assert.Contains($"partition: {topic}-0\tlow_watermark: {ends[0]}",
@@ -78,7 +78,7 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         Assert.Equal($"{topic}:0:{ends[0]}\n", fixture.RunTool("get-offsets", "--topic-partitions", $"{topic}:0", "--time", "earliest"));
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.Produce, Api.DescribeLogDirs])]
+    [BrokerFact(Need.Kafka)]
     public void Log_directories_are_described()
     {
         var topic = fixture.NewName("tool-dirs");

@@ -11,7 +11,7 @@ namespace Barnabas.Conformance.Tools;
 [Collection(ToolsCollection.Name)]
 public sealed class TransactionToolTests(BrokerFixture fixture)
 {
-    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.EndTxn, Api.ListTransactions])]
+    [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Copier_transactions_are_listed_described_and_dumped()
     {
         var (source, target, id) = (fixture.NewName("copy-source"), fixture.NewName("copy-target"), fixture.NewName("copier"));
@@ -34,14 +34,14 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
         Assert.True(LogDumpComparison.AssertSame(logs, dump) > 0);
     }
 
-    [BrokerFact(Need.Kafka, Apis = [Api.EndTxn, Api.ListTransactions, Api.DescribeProducers, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Kafka)]
     public void Hanging_transaction_is_found_and_aborted()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
         {
             ["transaction.partition.verification.enable"] = "false",
         });
-        using var connection = new MessageConnection(broker.Port);
+        using var connection = new WireClient(broker.Port);
         var producers = new TransactionProducer(connection);
         producers.CreateTopic("t", 1);
         producers.Begin("known");

@@ -12,13 +12,13 @@ namespace Barnabas.Conformance.Transactions;
 [Trait("Category", "Slow")]
 public sealed class DecidedTransactionTests
 {
-    [BrokerTheory(Need.Program, Need.Kafka, Need.ConfluentPython, Apis = [Api.EndTxn])]
+    [BrokerTheory(Need.Kafka, Need.ConfluentPython)]
     [InlineData("commit")]
     [InlineData("abort")]
     public void Transaction_decided_by_Kafka_is_completed_by_Barnabas(string outcome)
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka);
-        using (var connection = new MessageConnection(writer.Port))
+        using (var connection = new WireClient(writer.Port))
         {
             var producers = new TransactionProducer(connection);
             producers.CreateTopic("t", 2);
@@ -36,7 +36,7 @@ public sealed class DecidedTransactionTests
         Command.Run("/usr/bin/python3", arguments).Succeeded();
 
         using var reader = BrokerProcess.Start(BrokerKind.Barnabas, dataFolder: writer.DataFolder, controllerPort: writer.ControllerPort);
-        using var client = new MessageConnection(reader.Port);
+        using var client = new WireClient(reader.Port);
         var after = new TransactionProducer(client);
         Assert.Equal(outcome == "commit" ? "CompleteCommit" : "CompleteAbort", after.WaitUntilSettled("decided").TransactionState);
         var open = after.WaitUntilSettled("open");

@@ -11,14 +11,14 @@ public sealed class MemberCommitTests
 {
     private static readonly Dictionary<string, string> Settings = new() { ["offsets.topic.num.partitions"] = "2" };
 
-    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
+    [BrokerTheory(Need.Kafka)]
     [InlineData("Barnabas")]
     [InlineData("Kafka")]
     [Trait("Category", "Slow")]
     public void Transactional_commit_requires_the_current_member_epoch(string kind)
     {
         using var broker = BrokerProcess.Start(Enum.Parse<BrokerKind>(kind), Settings);
-        using var connection = new MessageConnection(broker.Port);
+        using var connection = new WireClient(broker.Port);
         MovedGroup.CreateTopic(connection);
         var (epoch, _) = MovedGroup.Reconcile(connection, "m1", 0, []);
         var producer = new TransactionProducer(connection).Begin("p");

@@ -16,13 +16,13 @@ public sealed class OffsetTests
         ["offsets.topic.num.partitions"] = "1",
     };
 
-    [BrokerFact(Need.Program, Need.Kafka, Apis = [Api.OffsetFetch, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Kafka)]
     public void Transactional_offsets_become_visible_on_commit()
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka, Settings);
         var written = Run(writer, "write");
         writer.Kill();
-        using var copy = new TemporaryFolder();
+        using var copy = new TempFolder();
         Command.Run("cp", ["-r", writer.DataFolder, copy.At("data")]).Succeeded();
 
         using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas, Settings, copy.At("data"), writer.ControllerPort);

@@ -9,7 +9,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Transactions;
 
 /// <summary>A transactional producer that sends one request at a time, so that a test can stop at any point. Owned by the test.</summary>
-internal sealed class TransactionProducer(MessageConnection connection)
+internal sealed class TransactionProducer(WireClient connection)
 {
     public void CreateTopic(string name, int partitions) => Assert.Equal(ErrorCode.None, connection.Call<CreateTopicsResponse>(
         new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = name, NumPartitions = partitions, ReplicationFactor = 1 }] },

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
-using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Web;
 
@@ -10,7 +9,7 @@ public sealed class ConsoleTests(ITestOutputHelper output)
 {
     private static readonly string Folder = Checkout.At("tests/Browser");
 
-    [PeerFact(Need.Program, Need.Node, Need.Browser)]
+    [PeerFact(Need.Node, Need.Browser)]
     public void Main_flows_work_in_Chromium()
     {
         var result = Command.Run("node", ["--test-reporter=spec", Path.Join(Folder, "console.test.js")], limit: TimeSpan.FromMinutes(15));
@@ -22,10 +21,10 @@ public sealed class ConsoleTests(ITestOutputHelper output)
     [PeerFact(Need.Browser)]
     public void Scripts_pass_ESLint_and_the_type_checker() => Command.Run("npm", ["--prefix", Folder, "run", "check"]).Succeeded();
 
-    [PeerFact(Need.Program)]
+    [Fact]
     public async Task Each_node_of_a_local_cluster_serves_the_console_and_stops_with_a_tail_open()
     {
-        using var data = new TemporaryFolder();
+        using var data = new TempFolder();
         using var cluster = ChildProcess.Start(Checkout.Program, ["start", "--nodes", "3", "--listen", "0", "--data", data.Path]);
         Polling.Until(() => Regex.IsMatch(cluster.Output, "\"message\":\"ready\".*}\n"));
         var ready = JsonDocument.Parse(cluster.Output.Split('\n').First(line => line.Contains("\"message\":\"ready\""))).RootElement;
@@ -43,7 +42,7 @@ public sealed class ConsoleTests(ITestOutputHelper output)
         Assert.Equal(0, cluster.WaitForExit());
     }
 
-    [PeerFact(Need.Program, Need.Kafka)]
+    [PeerFact(Need.Kafka)]
     public async Task Separate_console_works_against_Apache_Kafka()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka);

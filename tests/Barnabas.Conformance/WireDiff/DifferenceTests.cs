@@ -28,10 +28,10 @@ public sealed class DifferenceTests
         "DescribeDelegationToken", "UnregisterController",
     ];
 
-    [BrokerFact(Need.Kafka, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
+    [BrokerFact(Need.Kafka, Need.ConfluentPython)]
     public void Responses_differ_from_Kafka_only_as_documented()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var kafka = new WireBroker(BrokerKind.Kafka44);
         using var other = new WireBroker(Target.Kind);
         var harmless = folder.At("harmless.jsonl");

@@ -10,7 +10,7 @@ public sealed class ErrorCodeTests
     private static readonly string[] Files =
         ["log.jsonl", "groups.jsonl", "consumer.jsonl", "admin.jsonl", "transactions.jsonl", "hostile.jsonl"];
 
-    [BrokerFact(Need.Kafka, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
+    [BrokerFact(Need.Kafka, Need.ConfluentPython)]
     public void Each_request_returns_its_expected_error_code()
     {
         using var wire = new WireBroker(Target.Kind);

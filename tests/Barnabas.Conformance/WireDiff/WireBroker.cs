@@ -12,7 +12,7 @@ internal sealed class WireBroker : IDisposable
 {
     private static readonly Regex Repeated = new(@"<<(.*?)\*(\d+)>>");
 
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
     private readonly Member live;
 
     public WireBroker(BrokerKind kind)
@@ -30,7 +30,7 @@ internal sealed class WireBroker : IDisposable
             });
         SendRequests("setup.jsonl");
         Polling.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
-        using (var connection = new MessageConnection(Broker.Port))
+        using (var connection = new WireClient(Broker.Port))
         {
             new TransactionProducer(connection).Begin("wire-tx");
         }
@@ -59,7 +59,7 @@ internal sealed class WireBroker : IDisposable
     public static string WireFile(string name) => Checkout.At($"tests/Barnabas.Conformance/wire/{name}");
 
     /// <summary>Copies a file from wire/, expanding each <c>&lt;&lt;TEXT*N&gt;&gt;</c> to N repetitions of the text.</summary>
-    public static string WireFile(string name, TemporaryFolder folder)
+    public static string WireFile(string name, TempFolder folder)
     {
         var path = folder.At(name);
         File.WriteAllText(path, Repeated.Replace(File.ReadAllText(WireFile(name)),

@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Clusters;
 

@@ -2,7 +2,6 @@ using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Runs;
 using Barnabas.Simulation.Shares;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Features;
 

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Barnabas.Simulation.Raft;
 
 /// <summary>

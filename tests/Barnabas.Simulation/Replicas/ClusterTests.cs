@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Replicas;
 

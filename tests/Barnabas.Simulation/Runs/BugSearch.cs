@@ -1,6 +1,5 @@
 using Barnabas.Shared;
 using Barnabas.Simulation.Checkers;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Runs;
 

@@ -1,7 +1,6 @@
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Schedules;
 

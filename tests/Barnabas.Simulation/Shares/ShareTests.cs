@@ -1,7 +1,6 @@
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Features;
 using Barnabas.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Shares;
 

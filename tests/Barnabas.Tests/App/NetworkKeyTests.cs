@@ -15,9 +15,9 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-keys-").FullName;
     private StartedBroker? _broker;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_broker is not null)
         {

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Xml.Linq;
-using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 using Barnabas.Tests.App;
 using Barnabas.Tests.Broker.Platform;

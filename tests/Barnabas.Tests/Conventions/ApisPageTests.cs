@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Cluster.Controller;
@@ -27,7 +28,7 @@ public sealed class ApisPageTests
     [Fact]
     public async Task Page_is_up_to_date()
     {
-        var controllerPort = KafkaServerProcess.TakeFreePort();
+        var controllerPort = Ports.Take();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
         node.OpensController = true;
         await node.Start();

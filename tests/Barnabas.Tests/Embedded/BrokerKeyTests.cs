@@ -15,9 +15,9 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     private EmbeddedBroker? _broker;
     private TestClient? _client;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client?.Dispose();
         if (_broker is not null)

@@ -22,7 +22,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
     private TestClient _client = null!;
     private Uuid _topicId;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
@@ -42,7 +42,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         _client = new TestClient(new IPEndPoint(IPAddress.Loopback, _broker.Port));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _broker.DisposeAsync();

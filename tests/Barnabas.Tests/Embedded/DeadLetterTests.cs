@@ -27,7 +27,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     private WireClient _leader = null!;
     private ShareSessionClient _member = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _log = new FileStream(_folder.At("log"), FileMode.Create, FileAccess.Write, FileShare.Read, bufferSize: 0);
         _cluster = await EmbeddedCluster.StartAsync(options: new EmbeddedClusterOptions
@@ -51,7 +51,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         _member = new ShareSessionClient(_cluster.GetPort(1), "g", "a", topicId);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _member.Dispose();
         _leader.Dispose();

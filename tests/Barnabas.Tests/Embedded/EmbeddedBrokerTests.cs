@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Broker.Config;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;

@@ -134,9 +134,9 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         }
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client?.Dispose();
         await (_broker?.DisposeAsync() ?? ValueTask.CompletedTask);

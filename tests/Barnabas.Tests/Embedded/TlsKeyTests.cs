@@ -111,9 +111,9 @@ public sealed class TlsKeyTests : IAsyncLifetime
                 + $"{_time.GetUtcNow().ToUnixTimeSeconds()}", line);
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_broker is not null)
         {

@@ -5,6 +5,7 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Recovery;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;

@@ -3,7 +3,6 @@ using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
 using Barnabas.Messages.Wire;
-using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Messages;
 

@@ -14,7 +14,7 @@ public sealed class SignInTests : IAsyncLifetime
     private TestConsole _console = null!;
     private TestBrowser _browser = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         string[] tokens =
         [
@@ -26,10 +26,10 @@ public sealed class SignInTests : IAsyncLifetime
         _browser = _console.CreateBrowser();
     }
 
-    public Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _browser.Dispose();
-        return _console.DisposeAsync();
+        await _console.DisposeAsync();
     }
 
     [Fact]

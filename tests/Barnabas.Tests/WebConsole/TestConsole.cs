@@ -53,9 +53,9 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
         return console;
     }
 
-    public Task InitializeAsync() => OpenAsync(["log.cleaner.backoff.ms=20", Secured[3], Secured[4]], options => options);
+    public async ValueTask InitializeAsync() => await OpenAsync(["log.cleaner.backoff.ms=20", Secured[3], Secured[4]], options => options);
 
-    public Task DisposeAsync() => ((IAsyncDisposable)this).DisposeAsync().AsTask();
+    public async ValueTask DisposeAsync() => await ((IAsyncDisposable)this).DisposeAsync().AsTask();
 
     async ValueTask IAsyncDisposable.DisposeAsync()
     {

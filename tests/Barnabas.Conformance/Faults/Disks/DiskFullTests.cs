@@ -17,14 +17,14 @@ public sealed class DiskFullTests
     /// Alternates between filling the disk into the reserve, where produce requests are rejected, and filling it completely, where writes
     /// fail.
     /// </summary>
-    [BrokerTheory(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerTheory(Need.Linux, Need.Root)]
     [InlineData("tmpfs", "off"), InlineData("ext4", "off"), InlineData("tmpfs", "on")]
     [ConfigKey("barnabas.log.journal.cache.bytes")]
     [Trait("Category", "Slow")]
     public void Repeatedly_full_disk_loses_no_acknowledged_record(string type, string journal)
     {
         using var disk = new SmallFileSystem(type, megabytes: 64);
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
         {
             ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
@@ -71,12 +71,12 @@ public sealed class DiskFullTests
         partition.AssertNoDataLoss();
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerFact(Need.Linux, Need.Root)]
     [Trait("Category", "Slow")]
     public void Producer_resumes_when_retention_frees_space_on_a_full_disk()
     {
         using var disk = new SmallFileSystem("tmpfs", megabytes: 32);
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
         {
             ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
@@ -104,13 +104,13 @@ public sealed class DiskFullTests
         Assert.DoesNotContain("is offline", broker.Process.Output);
     }
 
-    [BrokerTheory(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerTheory(Need.Linux, Need.Root)]
     [InlineData("tmpfs", false), InlineData("ext4", false), InlineData("ext4", true)]
     [Trait("Category", "Slow")]
     public void Broker_with_cached_journal_bytes_restarts_on_a_disk_that_another_program_has_filled(string type, bool isKilled)
     {
         using var disk = new SmallFileSystem(type, megabytes: 64);
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var broker = StartWithCachedBytes(disk, folder, out var partition);
         using var probe = partition;
         disk.Fill(0);
@@ -128,12 +128,12 @@ public sealed class DiskFullTests
         partition.AssertNoDataLoss();
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerFact(Need.Linux, Need.Root)]
     [Trait("Category", "Slow")]
     public void Shutdown_that_leaves_a_journal_exits_with_1()
     {
         using var disk = new SmallFileSystem("tmpfs", megabytes: 64);
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         using var broker = StartWithCachedBytes(disk, folder, out var partition);
         using var probe = partition;
         File.Delete(disk.At("logs/barnabas-journal.reserve"));
@@ -146,7 +146,7 @@ public sealed class DiskFullTests
         partition.AssertNoDataLoss();
     }
 
-    private static BrokerProcess StartWithCachedBytes(SmallFileSystem disk, TemporaryFolder folder, out PartitionProbe partition)
+    private static BrokerProcess StartWithCachedBytes(SmallFileSystem disk, TempFolder folder, out PartitionProbe partition)
     {
         var broker = BrokerProcess.Start(new Dictionary<string, string>
         {

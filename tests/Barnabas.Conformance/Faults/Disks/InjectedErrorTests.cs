@@ -11,11 +11,11 @@ public sealed class InjectedErrorTests : IDisposable
 {
     private const string Topic = "t";
     private const int Partitions = 4;
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
 
     public void Dispose() => folder.Dispose();
 
-    [BrokerTheory(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerTheory(Need.Linux, Need.Root, Need.Strace)]
     [InlineData("fdatasync", "EIO", "00000000000000000000.log")]
     [InlineData("fdatasync", "ENOSPC", "00000000000000000000.log")]
     [InlineData("pwritev", "EIO", "00000000000000000000.log")]
@@ -58,7 +58,7 @@ public sealed class InjectedErrorTests : IDisposable
         }
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerFact(Need.Linux, Need.Root, Need.Strace)]
     public void Append_that_fails_with_ENOSPC_is_rolled_back_and_produce_recovers()
     {
         using var broker = Start();
@@ -80,7 +80,7 @@ public sealed class InjectedErrorTests : IDisposable
         Assert.DoesNotContain("offline", broker.Process.Output);
     }
 
-    [BrokerTheory(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerTheory(Need.Linux, Need.Root, Need.Strace)]
     [InlineData("fdatasync", "EIO"), InlineData("pwritev", "EIO")]
     public void Metadata_disk_failure_exits_with_a_one_line_error(string calls, string errno)
     {
@@ -94,7 +94,7 @@ public sealed class InjectedErrorTests : IDisposable
         Assert.Contains($"__cluster_metadata-0/00000000000000000000.log: {errno}", line);
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Strace, Apis = [Api.AlterReplicaLogDirs])]
+    [BrokerFact(Need.Linux, Need.Root, Need.Strace)]
     public void Metadata_changes_fail_until_disk_space_is_available()
     {
         using var broker = Start();

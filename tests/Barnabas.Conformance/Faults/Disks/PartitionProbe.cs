@@ -4,13 +4,14 @@ using Barnabas.Base.Bytes;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
 /// <summary>Produces to and fetches from one partition over one connection, and tracks the acknowledged records. Not thread-safe.</summary>
 internal sealed class PartitionProbe(BrokerProcess broker, string topic, int index) : IDisposable
 {
-    private MessageConnection connection = new(broker.Port);
+    private WireClient connection = new(broker.Port);
     private readonly HashSet<string> failedValues = [];
     private int next;
 
@@ -22,7 +23,7 @@ internal sealed class PartitionProbe(BrokerProcess broker, string topic, int ind
     /// <summary>Creates a topic and waits for its leaders.</summary>
     public static void CreateTopic(BrokerProcess broker, string topic, int partitions)
     {
-        using var connection = new MessageConnection(broker.Port);
+        using var connection = new WireClient(broker.Port);
         var request = new CreateTopicsRequest
         {
             TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }],
@@ -34,7 +35,7 @@ internal sealed class PartitionProbe(BrokerProcess broker, string topic, int ind
     public void Reconnect()
     {
         connection.Dispose();
-        connection = new MessageConnection(broker.Port);
+        connection = new WireClient(broker.Port);
     }
 
     /// <summary>

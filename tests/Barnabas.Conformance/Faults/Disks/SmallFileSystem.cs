@@ -1,11 +1,12 @@
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Disks;
 
 /// <summary>A small dedicated file system, in memory or on a loop device. Requires root. Owned by the test that created it.</summary>
 internal sealed class SmallFileSystem : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TempFolder folder = new();
 
     /// <summary>Creates and mounts the file system.</summary>
     /// <param name="type">tmpfs or ext4.</param>

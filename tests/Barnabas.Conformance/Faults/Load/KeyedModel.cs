@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -37,7 +38,7 @@ internal sealed class KeyedModel(string topic, int keys)
     /// <param name="connection">A connection to the restarted broker.</param>
     /// <param name="promise">Specifies which records may be lost.</param>
     /// <param name="hasOpenTransaction">Whether an open transaction may hide later records.</param>
-    public void Verify(MessageConnection connection, DurabilityGuarantee promise, bool hasOpenTransaction)
+    public void Verify(WireClient connection, DurabilityGuarantee promise, bool hasOpenTransaction)
     {
         var durableEndOffset = promise.GetDurableEndOffset(topic, 0, _end);
         var (start, end) = WaitForBounds(connection, durableEndOffset);
@@ -70,7 +71,7 @@ internal sealed class KeyedModel(string topic, int keys)
     }
 
     // With flush on acknowledgement, a restarted broker exposes recovered records only after it has flushed them.
-    private (long Start, long End) WaitForBounds(MessageConnection connection, long durableEndOffset)
+    private (long Start, long End) WaitForBounds(WireClient connection, long durableEndOffset)
     {
         var watch = Stopwatch.StartNew();
         while (true)

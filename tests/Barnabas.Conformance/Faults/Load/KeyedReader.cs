@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -22,7 +23,7 @@ internal static class KeyedReader
 
     /// <summary>Returns the records up to the last stable offset, and that offset.</summary>
     public static (List<FetchedKeyedRecord> Records, long LastStableOffset) Read(
-        MessageConnection connection, string topic, long from, bool mayLose)
+        WireClient connection, string topic, long from, bool mayLose)
     {
         var records = new List<FetchedKeyedRecord>();
         var next = from;
@@ -94,7 +95,7 @@ internal static class KeyedReader
         return new FetchedKeyedRecord(offset, key, number, isAborted);
     }
 
-    private static FetchResponse.PartitionData Fetch(MessageConnection connection, string topic, long offset)
+    private static FetchResponse.PartitionData Fetch(WireClient connection, string topic, long offset)
     {
         var request = new FetchRequest
         {

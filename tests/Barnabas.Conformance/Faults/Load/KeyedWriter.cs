@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -31,7 +32,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
     public KeyedModel Model => _model;
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
+    public override void Verify(WireClient connection, DurabilityGuarantee promise)
     {
         if (promise.MayLose)
         {
@@ -43,7 +44,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
     }
 
     /// <inheritdoc/>
-    protected override void RunLoop(MessageConnection connection)
+    protected override void RunLoop(WireClient connection)
     {
         while (_abandoned.TryPeek(out var old))
         {
@@ -80,7 +81,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
         (_transaction, _ended, _unacknowledged, _producerId) = (null, null, null, -1);
     }
 
-    private void InitProducerId(MessageConnection connection)
+    private void InitProducerId(WireClient connection)
     {
         var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = 60_000 };
         var response = connection.Call<InitProducerIdResponse>(request, 4);
@@ -105,7 +106,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
         return records;
     }
 
-    private void Append(MessageConnection connection, KeyedRecord[] records)
+    private void Append(WireClient connection, KeyedRecord[] records)
     {
         var request = new ProduceRequest
         {
@@ -132,7 +133,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
         OnResponseReceived();
     }
 
-    private void WriteMarker(MessageConnection connection, SentTransaction transaction)
+    private void WriteMarker(WireClient connection, SentTransaction transaction)
     {
         transaction.IsEnding = true;
         var request = new WriteTxnMarkersRequest

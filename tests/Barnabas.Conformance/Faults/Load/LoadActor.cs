@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -48,7 +49,7 @@ internal abstract class LoadActor(string name, Randomness random)
     {
         try
         {
-            using var connection = new MessageConnection(port);
+            using var connection = new WireClient(port);
             RunLoop(connection);
         }
         catch (Exception e) when (e is SocketException or EndOfStreamException or BrokerUnavailableException)
@@ -63,10 +64,10 @@ internal abstract class LoadActor(string name, Randomness random)
 
     /// <summary>Verifies that the restarted broker retained everything it acknowledged, and resolves uncertain outcomes.</summary>
     /// <exception cref="DataLossException">Acknowledged data is missing.</exception>
-    public abstract void Verify(MessageConnection connection, DurabilityGuarantee promise);
+    public abstract void Verify(WireClient connection, DurabilityGuarantee promise);
 
     /// <summary>Sends requests and receives responses until an exception is thrown.</summary>
-    protected abstract void RunLoop(MessageConnection connection);
+    protected abstract void RunLoop(WireClient connection);
 
     protected void OnRequestSent() => Volatile.Write(ref sent, Sent + 1);
 

@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -19,12 +20,12 @@ internal static class LogReader
     public static string CreateValue(int writer, long number) => $"{writer}:{number}:{new string('v', (int)(number % 97))}";
 
     /// <summary>Returns the start and end offsets of a partition. An offset is -1 if it is not available yet.</summary>
-    public static (long Start, long End) GetBounds(MessageConnection connection, string topic, int partition) =>
+    public static (long Start, long End) GetBounds(WireClient connection, string topic, int partition) =>
         (Offset(connection, topic, partition, -2), Offset(connection, topic, partition, -1));
 
     /// <summary>Reads a partition to its end and calls <paramref name="onGap"/> for each range of missing offsets.</summary>
     public static IEnumerable<FetchedLoadRecord> Read(
-        MessageConnection connection, string topic, int partition, (long From, long End) range, Action<long, long> onGap)
+        WireClient connection, string topic, int partition, (long From, long End) range, Action<long, long> onGap)
     {
         var (from, end) = range;
         for (var next = from; next < end;)
@@ -83,7 +84,7 @@ internal static class LogReader
         return records;
     }
 
-    private static byte[] Fetch(MessageConnection connection, string topic, int partition, long offset)
+    private static byte[] Fetch(WireClient connection, string topic, int partition, long offset)
     {
         var request = new FetchRequest
         {
@@ -114,7 +115,7 @@ internal static class LogReader
         return response.Records?.ToArray() ?? [];
     }
 
-    private static long Offset(MessageConnection connection, string topic, int partition, long timestamp)
+    private static long Offset(WireClient connection, string topic, int partition, long timestamp)
     {
         var request = new ListOffsetsRequest
         {

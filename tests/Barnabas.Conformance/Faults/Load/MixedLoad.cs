@@ -75,7 +75,7 @@ internal sealed class MixedLoad
     /// <summary>Creates the topics on an empty broker.</summary>
     public void CreateTopics(int port)
     {
-        using var connection = new MessageConnection(port);
+        using var connection = new WireClient(port);
         var keyed = _keyed.Select(writer => (writer.Topic, Count: 1, SegmentBytes: "40000"));
         var topics = _partitions.GroupBy(partition => partition.Topic).Select(group => (Topic: group.Key, group.Count(), "300000"));
         foreach (var (topic, count, segmentBytes) in topics.Concat(keyed))
@@ -133,7 +133,7 @@ internal sealed class MixedLoad
     /// <param name="readAll">Whether to read all records instead of only the new ones.</param>
     public void Verify(int port, DurabilityGuarantee promise, bool readAll)
     {
-        using var connection = new MessageConnection(port);
+        using var connection = new WireClient(port);
         _partitions.ForEach(partition => partition.Verify(connection, promise, readAll));
         _actors.ForEach(actor => actor.Verify(connection, promise));
     }

@@ -15,7 +15,7 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
     private long _lastAcknowledged = -1;
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
+    public override void Verify(WireClient connection, DurabilityGuarantee promise)
     {
         if (_lastSent == 0)
         {
@@ -34,7 +34,7 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
     }
 
     /// <inheritdoc/>
-    protected override void RunLoop(MessageConnection connection)
+    protected override void RunLoop(WireClient connection)
     {
         var inFlight = new Queue<long>();
         FindCoordinator(connection);
@@ -57,7 +57,7 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
     }
 
     // FindCoordinator creates the offsets topic if it does not exist yet.
-    private void FindCoordinator(MessageConnection connection)
+    private void FindCoordinator(WireClient connection)
     {
         var error = Polling.Retry(
             () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode,

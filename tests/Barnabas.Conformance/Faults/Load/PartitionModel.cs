@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -42,7 +43,7 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     /// Reads the records added since the last verification, or all records if <paramref name="readAll"/> is set. Checks that each
     /// acknowledged record is at its offset, and that each writer's records appear once and in order.
     /// </summary>
-    public void Verify(MessageConnection connection, DurabilityGuarantee promise, bool readAll)
+    public void Verify(WireClient connection, DurabilityGuarantee promise, bool readAll)
     {
         var durableEndOffset =
             promise.GetDurableEndOffset(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
@@ -78,7 +79,7 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     public override string ToString() => $"{topic}-{number}";
 
     private (long Start, long From, long End, FetchedLoadRecord[] Seen) Read(
-        MessageConnection connection, (long SafeEnd, long HolesFrom) promised, bool readAll)
+        WireClient connection, (long SafeEnd, long HolesFrom) promised, bool readAll)
     {
         while (true)
         {
@@ -115,7 +116,7 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     }
 
     // With flush on acknowledgement, a restarted broker exposes recovered records only after it has flushed them.
-    private (long Start, long End) WaitForBounds(MessageConnection connection, long durableEndOffset)
+    private (long Start, long End) WaitForBounds(WireClient connection, long durableEndOffset)
     {
         var watch = Stopwatch.StartNew();
         while (true)

@@ -1,6 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -8,13 +9,13 @@ namespace Barnabas.Conformance.Faults.Load;
 internal sealed class RecordDeleter(PartitionModel partition, Randomness random) : LoadActor($"deleter of {partition}", random)
 {
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
+    public override void Verify(WireClient connection, DurabilityGuarantee promise)
     {
         // As in Kafka, a deletion that was not checkpointed may be undone. The partition model detects deletions that were never requested.
     }
 
     /// <inheritdoc/>
-    protected override void RunLoop(MessageConnection connection)
+    protected override void RunLoop(WireClient connection)
     {
         while (true)
         {

@@ -5,6 +5,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -54,7 +55,7 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterOptio
     public long AcknowledgedEnd => Acknowledged.Count == 0 ? 0 : Acknowledged[^1].Offset + Acknowledged[^1].Count;
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
+    public override void Verify(WireClient connection, DurabilityGuarantee promise)
     {
         // The partition model verifies the records of all its writers.
     }
@@ -92,7 +93,7 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterOptio
     }
 
     /// <inheritdoc/>
-    protected override void RunLoop(MessageConnection connection)
+    protected override void RunLoop(WireClient connection)
     {
         if (options.IsIdempotent && _producerId < 0)
         {
@@ -130,7 +131,7 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterOptio
     }
 
     /// <summary>Abandons the in-flight batches, whose outcome is unknown, and continues with a new producer id.</summary>
-    private void ContinueWithNewProducer(MessageConnection connection)
+    private void ContinueWithNewProducer(WireClient connection)
     {
         for (var i = 1; i < _inFlight.Count; i++)
         {
@@ -143,7 +144,7 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterOptio
         InitProducerId(connection);
     }
 
-    private void InitProducerId(MessageConnection connection)
+    private void InitProducerId(WireClient connection)
     {
         var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = 60_000 };
         var response = connection.Call<InitProducerIdResponse>(request, 4);

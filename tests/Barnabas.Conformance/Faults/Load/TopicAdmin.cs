@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
@@ -13,7 +14,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
     private readonly Dictionary<string, TopicState> _topics = [];
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
+    public override void Verify(WireClient connection, DurabilityGuarantee promise)
     {
         var response = connection.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12);
         foreach (var (name, topic) in _topics.ToArray())
@@ -40,7 +41,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
     }
 
     /// <inheritdoc/>
-    protected override void RunLoop(MessageConnection connection)
+    protected override void RunLoop(WireClient connection)
     {
         while (true)
         {
@@ -65,7 +66,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
 
     private static string FormatValue(long retentionMs) => retentionMs.ToString(CultureInfo.InvariantCulture);
 
-    private void Create(MessageConnection connection, string name)
+    private void Create(WireClient connection, string name)
     {
         var topic = _topics[name] = new TopicState { IsPending = true, RetentionMs = 1_000_000 + Random.Next(1_000_000) };
         var request = new CreateTopicsRequest
@@ -87,7 +88,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
         (topic.Exists, topic.Id, topic.IsPending) = (true, response.TopicId, false);
     }
 
-    private void Delete(MessageConnection connection, string name, TopicState topic)
+    private void Delete(WireClient connection, string name, TopicState topic)
     {
         topic.IsPending = true;
         var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = name }] };
@@ -95,7 +96,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
         (topic.Exists, topic.IsPending) = (false, false);
     }
 
-    private void Configure(MessageConnection connection, string name, TopicState topic)
+    private void Configure(WireClient connection, string name, TopicState topic)
     {
         topic.NextRetentionMs = 1_000_000 + Random.Next(1_000_000);
         var request = new IncrementalAlterConfigsRequest
@@ -114,7 +115,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
         (topic.RetentionMs, topic.NextRetentionMs) = (topic.NextRetentionMs, 0);
     }
 
-    private void VerifyConfig(MessageConnection connection, string name, TopicState topic)
+    private void VerifyConfig(WireClient connection, string name, TopicState topic)
     {
         var request = new DescribeConfigsRequest
         {

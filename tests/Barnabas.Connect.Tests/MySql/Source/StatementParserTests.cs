@@ -77,7 +77,7 @@ public sealed class StatementParserTests
     {
         var statements =
             from row in Statements
-            let sql = (string)row[0]
+            let sql = row.Data.Item1
             from length in Enumerable.Range(0, sql.Length)
             select StatementParser.Parse(sql[..length], "d", 0, isMariaDb: true);
         Assert.All(statements.Where(statement => statement.Kind >= StatementKind.Truncate), statement => Assert.NotEmpty(statement.Tables));

@@ -129,6 +129,7 @@ public sealed class HandshakeTests
         });
         sender.Join();
         accepted?.Dispose();
+        Assert.NotNull(error);
         return error;
     }
 }

@@ -48,7 +48,7 @@ public sealed class BadInputTests : IAsyncLifetime
         int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), CultureInfo.InvariantCulture, out var seed) ? seed : 1;
     private string[] _files = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _shell.InitializeAsync();
         await _shell.SucceedAsync($"produce orders {_shell.Save("a\nb\n")}");
@@ -62,7 +62,7 @@ public sealed class BadInputTests : IAsyncLifetime
         ];
     }
 
-    public Task DisposeAsync() => _shell.DisposeAsync();
+    public ValueTask DisposeAsync() => _shell.DisposeAsync();
 
     [Fact]
     public async Task Commands_report_invalid_arguments_and_files()

@@ -15,9 +15,9 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
     private Admin Admin => _cluster.Admin;
 
-    public async Task InitializeAsync() => _cluster = await OperatedCluster.StartAsync();
+    public async ValueTask InitializeAsync() => _cluster = await OperatedCluster.StartAsync();
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task Rebalance_and_replication_factor_change_only_with_execute()

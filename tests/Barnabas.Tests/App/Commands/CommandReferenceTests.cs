@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Barnabas.App;
 using Barnabas.Shared;
+using Command = System.CommandLine.Command;
 
 namespace Barnabas.Tests.App.Commands;
 

@@ -28,14 +28,14 @@ public sealed class CommandShell : IAsyncLifetime
     public EmbeddedBroker Broker { get; private set; } = null!;
 
     /// <inheritdoc/>
-    public async Task InitializeAsync() => Broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+    public async ValueTask InitializeAsync() => Broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
     {
         // Allows a test to create a hanging transaction that no coordinator knows.
         Config = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" },
     });
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Broker.DisposeAsync();
         _closed.Dispose();

@@ -10,9 +10,9 @@ public sealed class CommandTests : IAsyncLifetime
 {
     private readonly CommandShell _shell = new();
 
-    public Task InitializeAsync() => _shell.InitializeAsync();
+    public ValueTask InitializeAsync() => _shell.InitializeAsync();
 
-    public Task DisposeAsync() => _shell.DisposeAsync();
+    public ValueTask DisposeAsync() => _shell.DisposeAsync();
 
     [PeerFact(Need.Linux)]
     public async Task Topic_produce_consume_and_group_commands_work_together()

@@ -9,9 +9,9 @@ public sealed class GeneratedTextTests : IAsyncLifetime
 {
     private TestConsole _console = null!;
 
-    public async Task InitializeAsync() => _console = await TestConsole.StartAsync([]);
+    public async ValueTask InitializeAsync() => _console = await TestConsole.StartAsync([]);
 
-    public Task DisposeAsync() => _console.DisposeAsync();
+    public ValueTask DisposeAsync() => _console.DisposeAsync();
 
     [Theory]
     [InlineData("only")]

@@ -121,7 +121,7 @@ public sealed class HealthReportTests : IAsyncLifetime
 
     public static TheoryData<string> Names => [.. Failures.Keys];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await MonitoredCluster.StartAsync();
         Array.ForEach([1, 2, 3], node => _cluster.GetDisk(node).Free = _ => 1L << 50);
@@ -129,7 +129,7 @@ public sealed class HealthReportTests : IAsyncLifetime
         await _cluster.Admin.Topics.CreateAsync(new NewTopic("lone") { ReplicaAssignment = [[2]] });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         await (_source?.DisposeAsync() ?? default);

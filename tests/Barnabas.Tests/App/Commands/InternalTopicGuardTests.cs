@@ -10,13 +10,13 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
 
     private TestConsole _console = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _console = await TestConsole.StartAsync([]);
         await _console.CreateGroupAsync(await _console.CreateTopicAsync(), 0);
     }
 
-    public Task DisposeAsync() => _console.DisposeAsync();
+    public ValueTask DisposeAsync() => _console.DisposeAsync();
 
     [Fact]
     public async Task Commands_and_aliases_reject_destructive_changes_unless_they_are_allowed()

@@ -18,9 +18,9 @@ public sealed class MaintenanceTests : IAsyncLifetime
 
     private string Brokers => _cluster.Nodes.BootstrapServers;
 
-    public async Task InitializeAsync() => _cluster = await OperatedCluster.StartAsync([new("offsets.topic.num.partitions", "2")]);
+    public async ValueTask InitializeAsync() => _cluster = await OperatedCluster.StartAsync([new("offsets.topic.num.partitions", "2")]);
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
     [InlineData(false)]

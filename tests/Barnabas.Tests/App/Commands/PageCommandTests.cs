@@ -11,9 +11,9 @@ public sealed partial class PageCommandTests : IAsyncLifetime
 {
     private readonly CommandShell _shell = new();
 
-    public Task InitializeAsync() => _shell.InitializeAsync();
+    public ValueTask InitializeAsync() => _shell.InitializeAsync();
 
-    public Task DisposeAsync() => _shell.DisposeAsync();
+    public ValueTask DisposeAsync() => _shell.DisposeAsync();
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]

@@ -21,7 +21,7 @@ public sealed class RequestCountTests : IAsyncLifetime
     private readonly List<string> _excessive = [];
     private MonitoredCluster _cluster = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await MonitoredCluster.StartAsync(_proxies);
         await _cluster.Admin.Topics.CreateAsync(new NewTopic("big", PartitionCount, 3));
@@ -41,7 +41,7 @@ public sealed class RequestCountTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         Array.ForEach(_proxies, proxy => proxy.Dispose());

@@ -13,14 +13,14 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
 {
     private readonly CommandShell _shell = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _shell.InitializeAsync();
         await _shell.SucceedAsync("topic create orders -p 3");
         await _shell.SucceedAsync("schedule create orders.later --target orders --check-topic orders.checks --delay 1h30m");
     }
 
-    public Task DisposeAsync() => _shell.DisposeAsync();
+    public ValueTask DisposeAsync() => _shell.DisposeAsync();
 
     [Fact]
     public async Task Mistakes_fail_with_advice_and_create_no_topic()

@@ -15,7 +15,7 @@ public sealed class ScheduleDiagnosisTests : IAsyncLifetime
     private EmbeddedBroker _broker = null!;
     private Admin _admin = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { TimeProvider = _time });
         _admin = new Admin(new AdminOptions { BootstrapServers = _broker.BootstrapServers });
@@ -23,7 +23,7 @@ public sealed class ScheduleDiagnosisTests : IAsyncLifetime
         await _admin.Schedules.CreateAsync(new("later", "orders") { CheckTopic = "checks", CheckAttempts = 1 });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _admin.DisposeAsync();
         await _broker.DisposeAsync();

@@ -16,7 +16,7 @@ public sealed class CorruptBatchTests : IAsyncLifetime
 {
     private ConfiguredBroker _broker = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await ConfiguredBroker.Start("");
         _broker.Create("fz");
@@ -24,7 +24,7 @@ public sealed class CorruptBatchTests : IAsyncLifetime
         _broker.Create("fzl", "message.timestamp.type=LogAppendTime");
     }
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     [Fact]
     public void Corrupt_batches_return_the_same_errors_as_Kafka()

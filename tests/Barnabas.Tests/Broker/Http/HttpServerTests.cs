@@ -11,13 +11,13 @@ public sealed class HttpServerTests : IAsyncLifetime
     private readonly List<string> _faults = [];
     private HttpServer _server = null!;
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         _server = new HttpServer(new IPEndPoint(IPAddress.Loopback, 0), Find, (what, fault) => _faults.Add($"{what}: {fault.Message}"));
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync() => await _server.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public void Pipelined_requests_get_ordered_responses_until_connection_close()

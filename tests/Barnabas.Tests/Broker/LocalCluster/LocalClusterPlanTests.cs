@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.LocalCluster;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.LocalCluster;

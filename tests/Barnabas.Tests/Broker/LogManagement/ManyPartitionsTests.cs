@@ -21,13 +21,13 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
 
     private string Marker => _node.At("data/.kafka_cleanshutdown");
 
-    public Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node.Disk = _disk;
-        return _node.Start();
+        await _node.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _isReleased = true;
         await _node.DisposeAsync();

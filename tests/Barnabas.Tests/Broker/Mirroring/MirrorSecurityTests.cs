@@ -14,7 +14,7 @@ namespace Barnabas.Tests.Broker.Mirroring;
 
 /// <summary>Tests the permissions of mirrors with a broker whose second listener requires TLS and SASL.</summary>
 [Trait("Category", "Slow")]
-public sealed class MirrorSecurityTests : IAsyncLifetime, IDisposable
+public sealed class MirrorSecurityTests : IAsyncLifetime
 {
     private const string Principal = "User:mirror", Password = "secret";
     private const string Authorizer =
@@ -26,7 +26,7 @@ public sealed class MirrorSecurityTests : IAsyncLifetime, IDisposable
     private EmbeddedBroker _secured = null!;
     private Admin _admin = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await File.WriteAllTextAsync(_folder.At("node.pem"), _authority.IssueKeystore());
         await File.WriteAllTextAsync(_folder.At("ca.pem"), _authority.Pem);
@@ -41,13 +41,12 @@ public sealed class MirrorSecurityTests : IAsyncLifetime, IDisposable
         await _admin.Topics.CreateAsync(new NewTopic(Topic));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _admin.DisposeAsync();
         await _secured.DisposeAsync();
+        _folder.Dispose();
     }
-
-    public void Dispose() => _folder.Dispose();
 
     [Fact]
     public async Task Read_only_principal_mirrors_records_offsets_and_ACLs_and_each_missing_permission_is_named()

@@ -242,14 +242,14 @@ public abstract class MirrorSites : IAsyncLifetime
 
     private protected MirrorSite West { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         const string Settings = "transaction.state.log.num.partitions=1";
         var sites = await Task.WhenAll(MirrorSite.StartAsync(Settings), MirrorSite.StartAsync(Settings));
         (East, West) = (sites[0], sites[1]);
     }
 
-    public Task DisposeAsync() => Task.WhenAll(West.DisposeAsync().AsTask(), East.DisposeAsync().AsTask());
+    public async ValueTask DisposeAsync() => await Task.WhenAll(West.DisposeAsync().AsTask(), East.DisposeAsync().AsTask());
 
     /// <summary>Creates the topic in east with three records, and mirrors it.</summary>
     protected async Task StartMirrorAsync(string topicSettings = "", string mirrorSettings = "")

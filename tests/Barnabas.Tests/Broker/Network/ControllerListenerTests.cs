@@ -20,7 +20,7 @@ public sealed class ControllerListenerTests
     [MemberData(nameof(Kinds))]
     public async Task Full_client_request_queue_does_not_block_the_controller(TransportKind kind)
     {
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         await using var node = Node(kind, port);
         node.Settings.Add("queued.max.requests=1");
         node.Faults = new RequestFaults();
@@ -46,7 +46,7 @@ public sealed class ControllerListenerTests
     [MemberData(nameof(Kinds))]
     public async Task Controller_without_a_leader_serves_ApiVersions_and_rejects_writes(TransportKind kind)
     {
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         await using var node = Node(kind, port);
         await node.Start();
         await node.Stop();

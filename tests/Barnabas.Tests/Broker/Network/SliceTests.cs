@@ -4,6 +4,7 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Network;

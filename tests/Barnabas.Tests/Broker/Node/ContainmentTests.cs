@@ -28,7 +28,7 @@ public sealed class ContainmentTests : IAsyncLifetime
 
     private string FirstSegment => _node.At($"data/t-0/{0:D20}.log");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node.Disk = _disk;
         await _node.Start();
@@ -39,7 +39,7 @@ public sealed class ContainmentTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync() => await _node.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _node.DisposeAsync();
 
     [Theory, InlineData(true), InlineData(false)]
     public async Task Fetch_from_a_corrupt_segment_fails_and_skips_no_records(bool isShort)

@@ -15,15 +15,15 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
     private readonly List<TestNode> _nodes = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
     [ConfigKey("process.roles")]
     public async Task Topics_can_be_created_while_any_of_three_controllers_is_stopped()
     {
-        int[] ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 11}@127.0.0.1:{port}"));
         var controllers = ports.Select((port, index) => Add(
             "process.roles=controller", $"node.id={index + 11}", $"listeners=CONTROLLER://127.0.0.1:{port}",
@@ -44,8 +44,8 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
     [PeerFact(Need.Kafka)]
     public async Task Kafka_broker_works_with_a_Barnabas_controller()
     {
-        var (port, brokerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
-        var http = KafkaServerProcess.TakeFreePort();
+        var (port, brokerPort) = (Ports.Take(), Ports.Take());
+        var http = Ports.Take();
         var controller = Add(
             "process.roles=controller", "node.id=11", $"listeners=CONTROLLER://127.0.0.1:{port}", $"barnabas.http.listen={http}",
             "inter.broker.listener.name=PLAINTEXT");

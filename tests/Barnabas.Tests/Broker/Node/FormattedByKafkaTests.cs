@@ -10,12 +10,12 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class FormattedByKafkaTests : IAsyncLifetime
 {
     private readonly int[] _ports =
-        [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+        [Ports.Take(), Ports.Take(), Ports.Take()];
     private readonly List<TestNode> _nodes = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [PeerFact(Need.Kafka)]
     public async Task Initial_controllers_start_from_the_formatted_voter_set_and_a_third_joins()
@@ -35,7 +35,7 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
     [PeerFact(Need.Kafka)]
     public async Task Single_node_with_a_static_quorum_starts_on_Kafkas_data()
     {
-        var (port, votersSetting) = (KafkaServerProcess.TakeFreePort(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
+        var (port, votersSetting) = (Ports.Take(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
         var node = CreateNode(1);
         var properties = node.At("kafka.properties");
         File.WriteAllLines(

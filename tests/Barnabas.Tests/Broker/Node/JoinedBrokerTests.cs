@@ -16,7 +16,7 @@ namespace Barnabas.Tests.Broker.Node;
 /// <summary>Tests a broker without the controller role that joins another node's cluster in the same process.</summary>
 public sealed class JoinedBrokerTests
 {
-    private readonly int _port = KafkaServerProcess.TakeFreePort();
+    private readonly int _port = Ports.Take();
 
     [ConfigKey("controller.quorum.bootstrap.servers")]
     [Fact]

@@ -13,9 +13,9 @@ public sealed class JoiningControllersTests : IAsyncLifetime
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
     private readonly List<TestNode> _nodes = [];
     private readonly int[] _ports =
-        [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+        [Ports.Take(), Ports.Take(), Ports.Take()];
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         for (var id = 1; id <= _ports.Length; id++)
         {
@@ -28,10 +28,10 @@ public sealed class JoiningControllersTests : IAsyncLifetime
             SetAddresses(id, _ports);
         }
 
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
     [ConfigKey("controller.quorum.auto.join.enable")]
@@ -46,7 +46,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
 
         // Node 2 restarts on another port.
         await _nodes[1].Stop();
-        _ports[1] = KafkaServerProcess.TakeFreePort();
+        _ports[1] = Ports.Take();
         SetAddresses(2, _ports);
         await _nodes[1].Start();
         Polling.Until(() => Voters().GetValueOrDefault(2).Port == _ports[1]);
@@ -89,7 +89,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Select(node => node.Stop()));
         for (var i = 0; i < _ports.Length; i++)
         {
-            _ports[i] = KafkaServerProcess.TakeFreePort();
+            _ports[i] = Ports.Take();
         }
 
         Enumerable.Range(1, _ports.Length).ToList().ForEach(id => SetAddresses(id, _ports));

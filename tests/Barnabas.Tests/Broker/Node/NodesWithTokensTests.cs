@@ -18,9 +18,9 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     private readonly TokenServer _provider = new();
     private readonly List<TestNode> _nodes = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
         _provider.Dispose();
@@ -31,7 +31,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     [ConfigKey("sasl.oauthbearer.client.credentials.client.secret")]
     public async Task Three_nodes_elect_and_replicate_while_the_token_provider_is_down()
     {
-        int[] ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         for (var id = 1; id <= ports.Length; id++)
         {
@@ -64,7 +64,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     public async Task Broker_joins_Kafka_and_requests_its_token_as_Kafka_does()
     {
         var (port, insidePort, controllerPort) =
-            (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+            (Ports.Take(), Ports.Take(), Ports.Take());
         var barnabas = Add("ours", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0",
             $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");
         File.WriteAllText(barnabas.At("assertion"), TokenServer.Assertion);

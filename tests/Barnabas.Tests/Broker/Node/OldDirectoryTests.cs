@@ -16,9 +16,9 @@ public sealed class OldDirectoryTests : IAsyncLifetime
     private readonly List<TestNode> _nodes = [];
     private readonly TempFolder _folder = new();
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
-        var ports = Enumerable.Range(0, 3).Select(_ => KafkaServerProcess.TakeFreePort()).ToList();
+        var ports = Enumerable.Range(0, 3).Select(_ => Ports.Take()).ToList();
         for (var id = 1; id <= ports.Count; id++)
         {
             var node = TestNode.With(
@@ -34,10 +34,10 @@ public sealed class OldDirectoryTests : IAsyncLifetime
             _nodes.Add(node);
         }
 
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
         _folder.Dispose();

@@ -15,9 +15,9 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];
     private readonly int[] _ports =
-        [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+        [Ports.Take(), Ports.Take(), Ports.Take()];
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         var voters = string.Join(',', _ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         for (var id = 1; id <= _ports.Length; id++)
@@ -30,10 +30,10 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
             _nodes.Add(node);
         }
 
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
     public async Task Survivor_becomes_the_only_voter_and_new_nodes_join_it()

@@ -16,7 +16,7 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
     private readonly ConcurrentQueue<IMessage> _heartbeatResponses = new(), _registrationResponses = new();
     private readonly List<TestNode> _nodes = [];
 
-    public Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var controller = Add("process.roles=controller", "node.id=11", $"listeners=CONTROLLER://127.0.0.1:{_port}");
         controller.WrapControllerHandler = handler => handler.Key switch
@@ -25,10 +25,10 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
             ApiKey.ControllerRegistration => new RejectingHandler(handler, _registrationResponses),
             _ => handler,
         };
-        return controller.Start();
+        await controller.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var node in Enumerable.Reverse(_nodes))
         {

@@ -13,9 +13,9 @@ public sealed class ThreeControllersTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
-        int[] ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         for (var id = 1; id <= ports.Length; id++)
         {
@@ -26,10 +26,10 @@ public sealed class ThreeControllersTests : IAsyncLifetime
             _nodes.Add(node);
         }
 
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
     public async Task Metadata_changes_continue_when_any_node_stops()

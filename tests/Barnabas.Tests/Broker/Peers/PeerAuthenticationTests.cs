@@ -79,9 +79,9 @@ public sealed class PeerAuthenticationTests : IAsyncLifetime
         Assert.DoesNotContain("wrong", _reports[0]);
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _server.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     private PeerConnection CreateConnection(string password)
     {

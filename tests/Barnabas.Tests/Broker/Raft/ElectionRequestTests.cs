@@ -63,7 +63,7 @@ public sealed class ElectionRequestTests : IDisposable
     [Fact]
     public async Task Invalid_election_requests_are_rejected_and_the_leader_stays()
     {
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
@@ -74,7 +74,7 @@ public sealed class ElectionRequestTests : IDisposable
     [Trait("Category", "Slow")]
     public void Kafka_returns_the_same_responses()
     {
-        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (port, controllerPort) = (Ports.Take(), Ports.Take());
         var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, port);

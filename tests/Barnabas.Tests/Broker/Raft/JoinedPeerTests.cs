@@ -5,7 +5,6 @@ using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Cluster.Controller;
-using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Broker.Raft;
 
@@ -18,7 +17,7 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
     [PeerFact(Need.Kafka)]
     public async Task Kafka_and_Barnabas_join_each_others_quorum()
     {
-        var (port, peerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (port, peerPort) = (Ports.Take(), Ports.Take());
         var listeners = $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}";
         await using var node = TestNode.With(["data"], listeners);
         (node.OpensController, node.ClusterId) = (true, Cluster);

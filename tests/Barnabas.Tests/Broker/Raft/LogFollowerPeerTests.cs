@@ -15,7 +15,7 @@ public sealed class LogFollowerPeerTests : IDisposable
     [PeerFact(Need.Kafka)]
     public async Task Observer_replicates_a_Kafka_controllers_log_byte_for_byte()
     {
-        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (port, controllerPort) = (Ports.Take(), Ports.Take());
         var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", Cluster, "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, port);

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Broker.Raft;
 public sealed class MetadataFetcherTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("observer-").FullName;
-    private readonly int _port = KafkaServerProcess.TakeFreePort();
+    private readonly int _port = Ports.Take();
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
@@ -20,7 +20,7 @@ public sealed class MetadataFetcherTests : IDisposable
         await using (var leader = await Start())
         {
             cluster = leader.ClusterId;
-            using var observer = new Observer(Path.Join(_root, "observer"), cluster, KafkaServerProcess.TakeFreePort(), _port);
+            using var observer = new Observer(Path.Join(_root, "observer"), cluster, Ports.Take(), _port);
             await observer.CatchUp();
             Assert.True(observer.Image.IsActive(1));
             await observer.Stop();
@@ -54,7 +54,7 @@ public sealed class MetadataFetcherTests : IDisposable
     [Fact]
     public async Task Controller_of_another_cluster_is_skipped()
     {
-        var foreignPort = KafkaServerProcess.TakeFreePort();
+        var foreignPort = Ports.Take();
         await using var foreign = await Start(foreignPort, "foreign");
         await using var leader = await Start();
         using var observer = new Observer(Path.Join(_root, "observer"), leader.ClusterId, foreignPort, _port);

@@ -7,7 +7,6 @@ using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Cluster.Controller;
-using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Broker.Raft;
 
@@ -21,16 +20,16 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     [
         .. Enumerable.Range(1, 3).Select(id => new Voter(
             new ReplicaKey(id, new Uuid(0x4000, 0x8000_0000_0000_0000UL + (ulong)id)),
-            [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)KafkaServerProcess.TakeFreePort())],
+            [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)Ports.Take())],
             0,
             1)),
     ]);
 
     private readonly Dictionary<int, VoterNode> _nodes = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var node in _nodes.Values)
         {

@@ -21,7 +21,7 @@ public sealed class PeerObserverTests
     [InlineData(true)]
     public async Task Kafka_replicates_the_log_across_changes_and_a_restart(bool hasSnapshot)
     {
-        var (controllerPort, port) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (controllerPort, port) = (Ports.Take(), Ports.Take());
         await using var node = TestNode.With(
             ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
             $"metadata.log.max.record.bytes.between.snapshots={(hasSnapshot ? 1 : 1 << 20)}");
@@ -60,7 +60,7 @@ public sealed class PeerObserverTests
     [PeerFact(Need.Kafka)]
     public async Task Kafka_broker_joins_leads_partitions_and_leaves()
     {
-        var (controllerPort, port) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (controllerPort, port) = (Ports.Take(), Ports.Take());
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
         node.OpensController = true;
         await node.Start();

@@ -55,7 +55,7 @@ public sealed class VoterRequestTests : IDisposable
     [Fact]
     public async Task Invalid_voter_changes_are_rejected()
     {
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         await using var node = TestNode.With(
             ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
@@ -69,7 +69,7 @@ public sealed class VoterRequestTests : IDisposable
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
@@ -96,7 +96,7 @@ public sealed class VoterRequestTests : IDisposable
     [Trait("Category", "Slow")]
     public void Kafka_returns_the_same_responses()
     {
-        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (port, controllerPort) = (Ports.Take(), Ports.Take());
         var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, port);
@@ -109,7 +109,7 @@ public sealed class VoterRequestTests : IDisposable
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
         var quorum = client.Quorum();
         var (self, epoch) = (quorum.CurrentVoters.Single().ReplicaDirectoryId, quorum.LeaderEpoch);
-        var unusedPort = (ushort)KafkaServerProcess.TakeFreePort();
+        var unusedPort = (ushort)Ports.Take();
         var results = new StringBuilder();
         Add("in another cluster", add => add.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
         Add("at an unused port", _ => { });

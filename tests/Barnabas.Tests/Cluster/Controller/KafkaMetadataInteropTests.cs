@@ -60,7 +60,7 @@ public sealed class KafkaMetadataInteropTests : IDisposable
     [PeerFact(Need.Kafka)]
     public void Metadata_directory_moves_from_Barnabas_to_Kafka_and_back()
     {
-        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (port, controllerPort) = (Ports.Take(), Ports.Take());
         var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
         var fixture = NewFixture((ushort)controllerPort).Format().Start();
         var epoch = fixture.Register();
@@ -93,7 +93,7 @@ public sealed class KafkaMetadataInteropTests : IDisposable
     [PeerFact(Need.Kafka)]
     public void Directory_formatted_by_Kafka_opens_with_its_feature_levels()
     {
-        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var (port, controllerPort) = (Ports.Take(), Ports.Take());
         var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "-t", "1P25tydhShOuY3Xde4NhoQ", "-c", properties);
         using (var kafka = KafkaServerProcess.Start(properties, port))

@@ -8,6 +8,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Recovery;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;

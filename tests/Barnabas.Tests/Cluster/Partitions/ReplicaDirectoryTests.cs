@@ -3,6 +3,7 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 namespace Barnabas.Tests.Cluster.Partitions;

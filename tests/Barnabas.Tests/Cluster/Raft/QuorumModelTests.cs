@@ -1,5 +1,4 @@
 using Barnabas.Tests.Cluster.Raft.Model;
-using Xunit.Abstractions;
 
 namespace Barnabas.Tests.Cluster.Raft;
 

@@ -5,6 +5,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Cluster.Raft;

@@ -9,6 +9,7 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Log;
 using Barnabas.Log.Recovery;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Cluster.StateMachines;
 

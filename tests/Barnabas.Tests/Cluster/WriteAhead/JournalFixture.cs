@@ -9,6 +9,7 @@ using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.WriteAhead;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Cluster.Partitions;

@@ -28,14 +28,14 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
     private Producer<string, string> _producer = null!;
     private int _targetNode;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await EmbeddedCluster.StartAsync();
         _admin = new Admin(new AdminOptions { BootstrapServers = _cluster.BootstrapServers });
         _producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = _cluster.BootstrapServers });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _producer.DisposeAsync();
         await _admin.DisposeAsync();

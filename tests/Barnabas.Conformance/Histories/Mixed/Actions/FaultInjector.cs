@@ -1,6 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Support;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Histories.Mixed.Actions;
 

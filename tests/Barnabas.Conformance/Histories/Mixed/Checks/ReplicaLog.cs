@@ -6,6 +6,7 @@ using Barnabas.Conformance.Histories.Mixed.Nodes;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Histories.Mixed.Checks;
 
@@ -40,7 +41,7 @@ internal sealed class ReplicaLog(string name, long start, long end)
     /// <summary>Reads a replica up to an offset. Returns null if the replica lags, or has deleted records during the read.</summary>
     public static ReplicaLog? TryRead(MixedNode node, TopicPartition partition, long end)
     {
-        using var connection = new MessageConnection(node.Broker.Port);
+        using var connection = new WireClient(node.Broker.Port);
         if (Fetch(connection, partition, end) is not { } bounds || bounds.HighWatermark < end)
         {
             return null;
@@ -68,7 +69,7 @@ internal sealed class ReplicaLog(string name, long start, long end)
     }
 
     private static (long LogStartOffset, long HighWatermark, byte[] Bytes)? Fetch(
-        MessageConnection connection, TopicPartition partition, long offset)
+        WireClient connection, TopicPartition partition, long offset)
     {
         var response = connection.Call<FetchResponse>(new FetchRequest
         {

@@ -176,14 +176,14 @@ public abstract class MirroredClusters : IAsyncLifetime
     /// <summary>Further settings of both clusters.</summary>
     protected virtual KeyValuePair<string, string>[] Settings => [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var sites = await Task.WhenAll(Site.StartAsync(Settings), Site.StartAsync(Settings));
         (East, West) = (sites[0], sites[1]);
         await CreateTopicAsync("orders");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(West.DisposeAsync().AsTask(), East.DisposeAsync().AsTask());
         Directory.Delete(_folder, recursive: true);

@@ -2,6 +2,7 @@ using System.Net;
 using Barnabas.Base;
 using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Cluster.Controller;
 
@@ -19,7 +20,7 @@ public sealed class NodeRequestTests
     [Fact]
     public async Task Controller_listener_serves_another_brokers_requests()
     {
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();

@@ -14,9 +14,9 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(["a", "b"]);
 
-    public Task InitializeAsync() => _node.Start();
+    public async ValueTask InitializeAsync() => await _node.Start();
 
-    public async Task DisposeAsync() => await _node.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _node.DisposeAsync();
 
     [Theory]
     [InlineData(1), InlineData(2)]

@@ -10,7 +10,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
     private TestNode _node = null!;
     private TestClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.Start();
         _node.CreateTopic("t", partitions: 3);
@@ -21,7 +21,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

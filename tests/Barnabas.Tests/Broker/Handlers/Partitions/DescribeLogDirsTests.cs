@@ -11,7 +11,7 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
     private TestNode _node = null!;
     private TestClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.Start();
         _node.CreateTopic("t", partitions: 2);
@@ -19,7 +19,7 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
         _client = _node.Connect();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

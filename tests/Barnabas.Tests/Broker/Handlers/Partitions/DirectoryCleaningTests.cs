@@ -16,7 +16,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     private readonly TestNode _node = TestNode.With(["a", "b"], "log.cleaner.backoff.ms=20");
     private readonly FaultyDisk _disk = new(new FileDisk());
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node.Disk = _disk;
         await _node.Start();
@@ -24,7 +24,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
             "t", 2, "cleanup.policy=compact", "internal.segment.bytes=500", "min.cleanable.dirty.ratio=0.01", "file.delete.delay.ms=0");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _disk.Before = null;
         await _node.DisposeAsync();

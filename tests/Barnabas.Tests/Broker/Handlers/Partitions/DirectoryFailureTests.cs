@@ -19,7 +19,7 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
     private readonly FaultyDisk _disk = new(new FileDisk());
     private int[] _inA = [], _inB = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node.Disk = _disk;
         await _node.Start();
@@ -30,7 +30,7 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         Assert.All(_inA.Concat(_inB), p => Assert.Equal(ErrorCode.None, Produce(p).ErrorCode));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _disk.Before = null;
         await _node.DisposeAsync();

@@ -20,13 +20,13 @@ public sealed class HangingDiskTests : IAsyncLifetime
     private int _hanging; // The number of calls that have reached the hang.
     private volatile int _released; // This many of those calls are released.
 
-    public Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         (_node.Disk, _node.Time) = (_disk, _time);
-        return _node.Start();
+        await _node.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _released = int.MaxValue;
         await _node.DisposeAsync();

@@ -14,7 +14,7 @@ public sealed class InaccessiblePartitionTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(["a"]);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.Start();
         _node.CreateTopic("t", 2);
@@ -22,7 +22,7 @@ public sealed class InaccessiblePartitionTests : IAsyncLifetime
         await _node.Stop();
     }
 
-    public async Task DisposeAsync() => await _node.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _node.DisposeAsync();
 
     [Theory, InlineData("list"), InlineData("create")]
     public async Task Inaccessible_partition_is_offline_and_recovers_intact(string call)

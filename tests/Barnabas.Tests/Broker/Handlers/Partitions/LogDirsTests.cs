@@ -14,9 +14,9 @@ public sealed class LogDirsTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(["a", "b"]);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await _node.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _node.DisposeAsync();
 
     [Fact]
     [ConfigKey("log.dirs")]

@@ -10,7 +10,7 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
     private TestNode _node = null!;
     private TestClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.Start();
         _node.CreateTopic("t", partitions: 2);
@@ -19,7 +19,7 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
         _client.Produce("t", 0, PartitionServer.Batch("c"));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

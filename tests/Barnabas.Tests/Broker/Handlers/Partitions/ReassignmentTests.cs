@@ -10,14 +10,14 @@ public sealed class ReassignmentTests : IAsyncLifetime
     private TestNode _node = null!;
     private TestClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.Start();
         _node.CreateTopic("x", partitions: 2);
         _client = _node.Connect();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

@@ -16,14 +16,14 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     private TestNode _node = null!;
     private TestClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.Start($"{VerificationKey}=false");
         _node.CreateTopic("t", 1, "internal.segment.bytes=700");
         _client = _node.Connect();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Broker.Handlers.Raft;
 public sealed class QuorumFetchTests : IAsyncLifetime
 {
     private static readonly Uuid MetadataId = new(0, 1), Directory = new(8, 8);
-    private readonly int _port = KafkaServerProcess.TakeFreePort();
+    private readonly int _port = Ports.Take();
     private readonly TestNode _node;
     private TestClient _client = null!;
 
@@ -26,13 +26,13 @@ public sealed class QuorumFetchTests : IAsyncLifetime
 
     private string MetadataDirectory => Path.Join(_node.At("data"), "__cluster_metadata-0");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.Start();
         _client = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

@@ -11,14 +11,14 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     private TestNode _node = null!;
     private TestClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.Start("transaction.state.log.num.partitions=2", "offsets.topic.num.partitions=2");
         _node.CreateTopic("t", partitions: 2);
         _client = _node.Connect();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

@@ -4,6 +4,7 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;

@@ -11,7 +11,7 @@ public sealed class ScheduleAuthorizationTests : IAsyncLifetime
     private const ErrorCode Denied = ErrorCode.TopicAuthorizationFailed;
     private ClientIdPrincipalBroker _broker = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await ClientIdPrincipalBroker.Start();
         foreach (var topic in (string[])["orders", "checks", "existing"])
@@ -20,7 +20,7 @@ public sealed class ScheduleAuthorizationTests : IAsyncLifetime
         }
     }
 
-    public Task DisposeAsync() => _broker.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _broker.DisposeAsync();
 
     [Theory]
     [InlineData(AclOperationCode.AlterConfigs, AclOperationCode.Write)]

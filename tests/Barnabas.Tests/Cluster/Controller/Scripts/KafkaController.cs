@@ -14,7 +14,7 @@ internal sealed class KafkaController : IScriptedController, IDisposable
 
     public KafkaController(params string[] features)
     {
-        var port = KafkaServerProcess.TakeFreePort();
+        var port = Ports.Take();
         var properties = Path.Join(_root, "controller.properties");
         File.WriteAllText(properties, $"""
             process.roles=controller

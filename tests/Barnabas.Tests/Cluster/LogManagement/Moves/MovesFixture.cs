@@ -10,6 +10,7 @@ using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Cluster.Metadata;

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
-using Barnabas.Shared;
 
-namespace Barnabas.Conformance.Support;
+namespace Barnabas.Shared;
 
 /// <summary>
 /// Runs Apache Kafka's command-line tools sequentially in one JVM (clients/java/ToolHost.java), because starting a JVM takes longer than

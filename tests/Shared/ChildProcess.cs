@@ -2,9 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
-using Barnabas.Shared;
 
-namespace Barnabas.Conformance.Support;
+namespace Barnabas.Shared;
 
 /// <summary>
 /// A child process and its captured output. Owned by the test that started it. Processes that are still running when the test process exits

@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Text;
-using Barnabas.Shared;
 
-namespace Barnabas.Conformance.Support;
+namespace Barnabas.Shared;
 
 /// <summary>The exit code, standard output and standard error of a completed command.</summary>
 internal sealed record CommandResult(string Name, int ExitCode, byte[] Output, string Errors)

@@ -1,4 +1,4 @@
-namespace Barnabas.Tests.Broker.Platform;
+namespace Barnabas.Shared;
 
 /// <summary>A temporary directory for one test, which is deleted with its contents on disposal.</summary>
 internal sealed class TempFolder : IDisposable

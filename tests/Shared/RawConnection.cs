@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Barnabas.Conformance.Support;
+namespace Barnabas.Shared;
 
 /// <summary>A blocking connection for raw bytes, so that tests can send invalid requests. Not thread-safe.</summary>
 internal sealed class RawConnection : IDisposable
