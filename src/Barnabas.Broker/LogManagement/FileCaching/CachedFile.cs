@@ -260,7 +260,10 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
     {
         if (Volatile.Read(ref _syncFailure) is { } failure)
         {
-            throw new IOException(failure.Message, failure.HResult);
+            // The type decides whether the replica or its whole log directory goes offline. A failed sync is never retriable.
+            throw failure is DiskAccessException
+                ? new DiskAccessException(failure.Message, failure)
+                : new IOException(failure.Message, failure.HResult);
         }
     }
 

@@ -105,11 +105,12 @@ public sealed class ContainmentTests : IAsyncLifetime
         Assert.Equal(Records + 1, Fetch(0, offset: 0).HighWatermark);
     }
 
-    [Theory, InlineData("denied"), InlineData("bug")]
-    public async Task Exception_in_a_flush_takes_the_replica_offline_until_a_restart_recovers_it(string cause)
+    [Theory, InlineData("denied", ""), InlineData("denied", ".log"), InlineData("bug", ""), InlineData("bug", ".log")]
+    public async Task Exception_in_a_flush_takes_the_replica_offline_until_a_restart_recovers_it(string cause, string suffix)
     {
-        _disk.Before = (call, path) =>
-            Throw(call == "sync" ? path : "", cause == "bug" ? new InvalidOperationException(cause) : new DiskAccessException(cause));
+        _disk.Before = (call, path) => Throw(
+            call == "sync" && path.EndsWith(suffix, StringComparison.Ordinal) ? path : "",
+            cause == "bug" ? new InvalidOperationException(cause) : new DiskAccessException(cause));
         Produce(0, valueBytes: 1_000_000);
         await AssertContained("t-0 is offline on broker 1", cause);
         _disk.Before = null;
@@ -255,7 +256,8 @@ public sealed class ContainmentTests : IAsyncLifetime
 
     private async Task AssertContained(string finding, string cause)
     {
-        Assert.Equal(ErrorCode.None, Produce(1));
+        var error = Produce(1);
+        Assert.True(error == ErrorCode.None, $"{error}\n{_node.Log}");
         Assert.NotEmpty(Fetch(1, offset: 0).Records!);
         await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{_node.Port}" });
         var findings = new List<Finding>();
