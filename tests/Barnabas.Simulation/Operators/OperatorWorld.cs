@@ -121,7 +121,9 @@ internal sealed class OperatorWorld
         OpenAll();
         Require(
             () => Brokers.All(host => Topics.Where(topic => topic.Replicas > 1).All(topic =>
-                host.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true)),
+                host.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true
+                && Enumerable.Range(0, Partitions).All(index =>
+                    host.Node.Find(topic.Id, index) is not { State: { IsLeader: true } state } || state.Isr.Length == topic.Replicas))),
             "all replicas are in the ISR");
     }
 
