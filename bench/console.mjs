@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const [program = join(import.meta.dirname, '../artifacts/barnabas/barnabas'), baseline] = process.argv.slice(2);
+if (process.argv.length < 3) execFileSync(join(import.meta.dirname, 'build'), { stdio: 'inherit' });
 const rounds = [1, 2, 3, 4, 5];
 const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 const report = (name, values, unit) => console.log(`${name}: ${median(values).toFixed(1)} ${unit} (${values.map((each) => each.toFixed(1)).join(', ')})`);
