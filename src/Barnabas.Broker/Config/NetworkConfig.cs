@@ -95,7 +95,7 @@ public sealed class NetworkConfig
 
         try
         {
-            return Dns.GetHostAddresses(host);
+            return HostResolver.System.Resolve(host);
         }
         catch (SocketException)
         {

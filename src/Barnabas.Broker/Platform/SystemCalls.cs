@@ -32,6 +32,8 @@ internal static unsafe partial class SystemCalls
     public const int SendNoSignal = 0x4000;
     public const int SendMore = 0x8000;
     public const int Stream = 1;
+    public const int FamilyIPv4 = 2;
+    public const int FamilyIPv6 = 10;
 
     private const string LibC = "libc";
 

@@ -9,8 +9,8 @@ namespace Barnabas.Broker.Config.Loading;
 /// </summary>
 internal sealed class HostResolver
 {
-    /// <summary>The instance that uses the system resolver.</summary>
-    public static HostResolver System { get; } = new();
+    /// <summary>The instance that uses the system resolver. A test process replaces it before its first test.</summary>
+    public static HostResolver System { get; set; } = new();
 
     /// <summary>Resolves a name to its addresses. Throws SocketException if there are none.</summary>
     public Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;

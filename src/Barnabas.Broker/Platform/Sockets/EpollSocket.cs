@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 
@@ -44,8 +45,9 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     /// <summary>Starts connecting. Runs on the socket's loop.</summary>
     public static EpollSocket Connect(IPEndPoint endPoint, Loop loop, ITransportEvents events)
     {
-        var descriptor = SystemCalls.Socket(
-            (int)endPoint.Serialize().Family, SystemCalls.Stream | SystemCalls.NonBlocking | SystemCalls.CloseOnExec, 0);
+        // The values of AddressFamily are those of Windows.
+        var family = endPoint.AddressFamily == AddressFamily.InterNetworkV6 ? SystemCalls.FamilyIPv6 : SystemCalls.FamilyIPv4;
+        var descriptor = SystemCalls.Socket(family, SystemCalls.Stream | SystemCalls.NonBlocking | SystemCalls.CloseOnExec, 0);
         var socket = new EpollSocket(descriptor, endPoint, loop, null) { _events = events, _connecting = true, _writing = true };
         var error = descriptor < 0 ? SystemCalls.LastError : socket.Connect();
         if (error is not (0 or SystemCalls.ErrorInProgress))

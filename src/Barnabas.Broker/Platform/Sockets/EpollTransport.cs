@@ -8,6 +8,9 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// <summary>The epoll transport, for Linux. Its loops must be hosted by an <see cref="EpollIoLoop"/>. Stateless.</summary>
 public sealed class EpollTransport : ITransport
 {
+    /// <summary>Resolves a host name, or throws SocketException. Tests replace it.</summary>
+    internal Func<string, IPAddress[]> Resolver { get; init; } = Dns.GetHostAddresses;
+
     /// <inheritdoc/>
     public ITransportListener Listen(
         IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
@@ -22,7 +25,7 @@ public sealed class EpollTransport : ITransport
         EpollSocket.Connect(endPoint, loop, events);
 
     /// <inheritdoc/>
-    public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(host, loop, done);
+    public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(Resolver, host, loop, done);
 
     /// <summary>Returns the epoll thread that hosts a loop.</summary>
     internal static EpollIoLoop GetThread(Loop loop)

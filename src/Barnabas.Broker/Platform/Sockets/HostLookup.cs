@@ -7,7 +7,7 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// <summary>Resolves host names for both transports. The system resolver blocks, so it runs on the thread pool. Stateless.</summary>
 internal static class HostLookup
 {
-    public static void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done)
+    public static void Resolve(Func<string, IPAddress[]> resolver, string host, Loop loop, Action<IReadOnlyList<IPAddress>> done)
     {
         if (IPAddress.TryParse(host, out var address))
         {
@@ -17,16 +17,16 @@ internal static class HostLookup
 
         ThreadPool.QueueUserWorkItem(_ =>
         {
-            var addresses = LookUp(host);
+            var addresses = LookUp(resolver, host);
             loop.Post(new ActionTask(() => done(addresses)));
         });
     }
 
-    private static IPAddress[] LookUp(string host)
+    private static IPAddress[] LookUp(Func<string, IPAddress[]> resolver, string host)
     {
         try
         {
-            return Dns.GetHostAddresses(host);
+            return resolver(host);
         }
         catch (Exception unknown) when (unknown is SocketException or ArgumentException)
         {

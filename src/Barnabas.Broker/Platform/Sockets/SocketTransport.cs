@@ -11,6 +11,9 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// </summary>
 public sealed class SocketTransport : ITransport
 {
+    /// <summary>Resolves a host name, or throws SocketException. Tests replace it.</summary>
+    internal Func<string, IPAddress[]> Resolver { get; init; } = Dns.GetHostAddresses;
+
     /// <inheritdoc/>
     public ITransportListener Listen(
         IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
@@ -29,5 +32,5 @@ public sealed class SocketTransport : ITransport
     }
 
     /// <inheritdoc/>
-    public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(host, loop, done);
+    public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(Resolver, host, loop, done);
 }

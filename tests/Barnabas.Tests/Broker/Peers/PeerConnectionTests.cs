@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
@@ -49,6 +50,17 @@ public sealed class PeerConnectionTests
             kind, Table(CreateCountingHandler()), at: new IPEndPoint(IPAddress.Loopback, port));
         Assert.Equal(PeerFailure.None, (await local.Send(connection)).Fault);
         Assert.Equal((PeerFailure.None, true), (connection.LastFailure, connection.IsOpen));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Peer_with_an_IPv6_address_is_reachable(TransportKind kind)
+    {
+        var addresses = NetworkInterface.GetAllNetworkInterfaces().SelectMany(each => each.GetIPProperties().UnicastAddresses);
+        Assert.SkipUnless(addresses.Any(each => each.Address.Equals(IPAddress.IPv6Loopback)), "needs IPv6 on loopback");
+        await using var server = new TestServer(kind, Table(CreateCountingHandler()), at: new IPEndPoint(IPAddress.IPv6Loopback, 0));
+        using var local = new LocalNode(kind);
+        Assert.Equal(PeerFailure.None, (await local.Send(local.CreateConnection(server.Listener.EndPoint.Port, "::1"))).Fault);
     }
 
     [Theory]
@@ -164,7 +176,9 @@ public sealed class PeerConnectionTests
         {
             _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
             _loop = new Loop("links", _group.Io[0], SystemClock.Instance);
-            ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
+            ITransport transport = kind == TransportKind.Epoll
+                ? new EpollTransport { Resolver = LoopbackResolver.Resolve }
+                : new SocketTransport { Resolver = LoopbackResolver.Resolve };
             _shared = new PeerConnectionPool(transport, _loop, new Randomness(1), "test");
         }
 
