@@ -89,7 +89,11 @@ export async function startCluster(givenPorts) {
 
 export function launchBrowser() {
   // Chromium's sandbox does not start for root, which containers use.
-  return chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', chromiumSandbox: false });
+  return chromium.launch({
+    executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+    chromiumSandbox: false,
+    args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1'],
+  });
 }
 
 export async function signIn(page, url, user) {

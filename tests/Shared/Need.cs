@@ -21,6 +21,9 @@ public enum Need
     /// <summary>A Linux kernel that reports per-thread scheduler statistics.</summary>
     SchedulerStatistics,
 
+    /// <summary>The network namespace of <c>tests/isolate</c>, in which a test may use addresses and names other than loopback.</summary>
+    PrivateNetwork,
+
     /// <summary>Root privileges.</summary>
     Root,
 
@@ -75,6 +78,9 @@ public enum Need
     /// <summary>The shellcheck command.</summary>
     ShellCheck,
 
+    /// <summary>The actionlint command.</summary>
+    Actionlint,
+
     /// <summary>The flake8 and mypy commands.</summary>
     PythonCheckers,
 
@@ -110,6 +116,7 @@ public static class Needs
     public const string CommitBeforeJournal = "1210598";
 
     private const string DebianModules = "/usr/lib/python3/dist-packages";
+    private static readonly bool IsSdkOnly = Environment.GetEnvironmentVariable("BARNABAS_SDK_ONLY") == "1";
     private static readonly Lazy<bool> CanOverlay = new(TryOverlay);
     private static readonly Lazy<bool> HasReleaseHistory =
         new(() => IsOnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{CommitBeforeJournal}^{{commit}}"));
@@ -123,6 +130,11 @@ public static class Needs
         var required = Environment.GetEnvironmentVariable("BARNABAS_REQUIRE_CLIENTS") == "1";
         foreach (var need in needs)
         {
+            if (IsSdkOnly && !IsPlatform(need))
+            {
+                return "needs more than the .NET SDK: ./test --full";
+            }
+
             if (!IsMet(need) && !(required && IsInstallable(need)))
             {
                 return DescribeNeed(need);
@@ -148,6 +160,9 @@ public static class Needs
         return value;
     }
 
+    private static bool IsPlatform(Need need) =>
+        need is Need.Linux or Need.Unix or Need.LinuxX64 or Need.TimeSlices or Need.SchedulerStatistics or Need.PrivateNetwork;
+
     private static bool IsInstallable(Need need) =>
         need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
             or Need.Prometheus or Need.ShellCheck or Need.PythonCheckers or Need.PostgreSql or Need.MariaDb or Need.Browser;
@@ -159,6 +174,7 @@ public static class Needs
         Need.LinuxX64 => OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64,
         Need.TimeSlices => IsMet(Need.LinuxX64) && Environment.OSVersion.Version >= new Version(6, 12),
         Need.SchedulerStatistics => File.Exists("/proc/thread-self/schedstat"),
+        Need.PrivateNetwork => Environment.GetEnvironmentVariable("BARNABAS_PRIVATE_NETWORK") == "1",
         Need.Root => Environment.IsPrivilegedProcess,
         Need.Overlay => CanOverlay.Value,
         Need.NativeProgram => File.Exists(Checkout.ProgramPath) && !File.Exists(Checkout.ProgramPath + ".dll"),
@@ -179,6 +195,7 @@ public static class Needs
             && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
             && IsOnPath("qemu-aarch64") && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
         Need.ShellCheck => IsOnPath("shellcheck"),
+        Need.Actionlint => IsOnPath("actionlint"),
         Need.PythonCheckers => IsOnPath("flake8") && IsOnPath("mypy"),
         Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
         Need.ReleaseHistory => HasReleaseHistory.Value,
@@ -198,13 +215,15 @@ public static class Needs
         Need.LinuxX64 => "runs on Linux on x64 only",
         Need.TimeSlices => "needs Linux 6.12 or later on x64",
         Need.SchedulerStatistics => "needs a Linux kernel that provides /proc/thread-self/schedstat",
-        Need.Root => "needs root: sudo ./test",
-        Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
+        Need.PrivateNetwork => "needs a network namespace: ./test on Linux with iproute2, as root or with user namespaces",
+        Need.Actionlint => "needs actionlint: sudo ./test --install-clients with micromamba",
+        Need.Root => "needs root: sudo ./test --full",
+        Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test --full",
         Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
         Need.Kafka or Need.KafkaStreams =>
-            "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
-        Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA44_HOME=DIRECTORY ./test",
-        Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test",
+            "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test --full",
+        Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA44_HOME=DIRECTORY ./test --full",
+        Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test --full",
         Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
         Need.DpkgQuery => "runs on Debian and its derivatives only",
         Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
@@ -212,8 +231,9 @@ public static class Needs
         Need.ReleaseHistory => $"needs the git history back to the released commit {CommitBeforeJournal}: git fetch --unshallow",
         Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
         Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
-        Need.MySql => "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test",
-        Need.Debezium => "needs Kafka 4.3 and the jars of Debezium 3.3 for MariaDB and PostgreSQL: DEBEZIUM_HOME=DIRECTORY ./test",
+        Need.MySql =>
+            "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test --full",
+        Need.Debezium => "needs Kafka 4.3 and the jars of Debezium 3.3 for MariaDB and PostgreSQL: DEBEZIUM_HOME=DIRECTORY ./test --full",
         Need.LongRun => "builds the NuGet packages or an old release: ./test --long",
         _ => "needs third-party clients or tools: sudo ./test --install-clients",
     };

@@ -21,6 +21,9 @@ public static class Programs
             Needs.Require(need);
         }
 
+        // The dotnet command, which scripts also start, would otherwise connect to other hosts.
+        start.Environment["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1";
+        start.Environment["DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE"] = "true";
         return Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start");
     }
 

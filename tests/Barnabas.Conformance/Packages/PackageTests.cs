@@ -13,7 +13,7 @@ namespace Barnabas.Conformance.Packages;
 [Trait("Category", "Slow")]
 public sealed class PackageTests(PackedPackages packages) : IClassFixture<PackedPackages>
 {
-    [Fact]
+    [PeerFact(Need.LongRun)]
     public void Every_package_has_the_notice()
     {
         var paths = Directory.GetFiles(Checkout.At("artifacts/packages"), "*.nupkg");
@@ -25,7 +25,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         });
     }
 
-    [Fact]
+    [PeerFact(Need.LongRun)]
     public void Embedded_package_readme_test_passes()
     {
         var folder = packages.CreateFolder("orders");
@@ -49,7 +49,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         Assert.Contains("Passed:     1", packages.RunDotnet(folder, "test"));
     }
 
-    [Fact]
+    [PeerFact(Need.LongRun)]
     public async Task Client_package_readme_example_runs()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
@@ -57,7 +57,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         Assert.Equal("42: a book", packages.RunDotnet(folder, "run", broker.BootstrapServers).Trim());
     }
 
-    [Fact]
+    [PeerFact(Need.LongRun)]
     public async Task Hosting_package_readme_example_runs_with_Native_AOT()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
@@ -69,7 +69,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         Assert.Contains("42: a book", program.Output);
     }
 
-    [Fact]
+    [PeerFact(Need.LongRun)]
     public void File_based_app_example_runs()
     {
         var folder = packages.CreateFolder("file");
@@ -77,7 +77,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         Assert.Equal("a book", packages.RunDotnet(folder, "run", "orders.cs").Trim());
     }
 
-    [Theory]
+    [PeerTheory(Need.LongRun)]
     [InlineData(0), InlineData(1)]
     public void Tool_serves_requests_through_dnx_and_after_installation(int commandIndex)
     {

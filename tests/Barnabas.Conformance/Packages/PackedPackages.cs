@@ -5,26 +5,37 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Packages;
 
 /// <summary>
-/// A temporary folder outside the repository whose projects restore the NuGet packages of <c>./package</c> in addition to published ones.
+/// A temporary folder outside the repository whose projects restore the NuGet packages of <c>./package</c> and those in the local cache.
 /// Owned by the test class that uses it.
 /// </summary>
 public sealed class PackedPackages : IDisposable
 {
-    private readonly TempFolder _folder;
+    private readonly TempFolder _folder = new();
 
     public PackedPackages()
     {
-        Needs.Require(Need.LongRun);
+        // A fixture cannot skip its tests, so they declare the need themselves.
+        if (Needs.GetSkipReason([Need.LongRun]) is not null)
+        {
+            return;
+        }
 
         // Both builds use the same intermediate files, so they must not run concurrently.
         Archives.Build();
         Command.Run(Checkout.At("package"), ["nuget"], limit: TimeSpan.FromMinutes(20)).Succeeded();
-        _folder = new();
+        var cache = Command.Run("dotnet", ["nuget", "locals", "global-packages", "--list"]).Succeeded().Text.Split(':', 2)[1].Trim();
         File.WriteAllText(_folder.At("nuget.config"), $"""
             <configuration>
               <packageSources>
+                <clear />
+                <add key="cache" value="{cache}" />
                 <add key="packed" value="{Checkout.At("artifacts/packages")}" />
               </packageSources>
+              <packageSourceMapping>
+                <clear />
+                <packageSource key="cache"><package pattern="*" /></packageSource>
+                <packageSource key="packed"><package pattern="Barnabas*" /></packageSource>
+              </packageSourceMapping>
             </configuration>
             """);
     }

@@ -30,7 +30,7 @@ public sealed partial class ClusterPageTests : IDisposable
         Assert.Equal(3, Directory.GetDirectories(_runner.At("data"), "greetings-0", SearchOption.AllDirectories).Length);
     }
 
-    [BrokerFact(Need.Linux)]
+    [BrokerFact(Need.PrivateNetwork)]
     public void Operator_commands_rebalance_and_shrink_a_cluster_of_three_hosts()
     {
         var nodes = StartCluster(isStatic: false);
@@ -65,7 +65,7 @@ public sealed partial class ClusterPageTests : IDisposable
         Assert.Equal("hello\n", _runner.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
     }
 
-    [BrokerTheory(Need.Linux)]
+    [BrokerTheory(Need.PrivateNetwork)]
     [InlineData(false), InlineData(true)]
     public void Quorum_is_recovered_from_the_last_of_three_controllers(bool isStatic)
     {

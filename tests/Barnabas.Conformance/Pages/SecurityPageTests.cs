@@ -34,7 +34,7 @@ public sealed class SecurityPageTests : IDisposable
 
     public void Dispose() => _reader.Dispose();
 
-    [ProgramFact]
+    [ProgramFact(Need.PrivateNetwork)]
     public void A_listener_with_TLS_takes_a_certificate_of_which_rules_make_a_name()
     {
         const string Tls = "--brokers localhost:9093 -X security.protocol=SSL -X ssl.ca.location=authority.pem";

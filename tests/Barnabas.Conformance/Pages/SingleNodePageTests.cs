@@ -44,7 +44,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         Assert.True(File.Exists(_runner.At("elsewhere/meta.properties")));
     }
 
-    [ProgramFact]
+    [ProgramFact(Need.PrivateNetwork)]
     public void Listener_with_SASL_may_accept_remote_connections()
     {
         _runner.Start(Snippets.With("docs/deploy/listeners.md", "--user admin"));
@@ -52,7 +52,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         Assert.NotEqual(0, _runner.TryRun("barnabas topic list").ExitCode);
     }
 
-    [ProgramFact]
+    [ProgramFact(Need.PrivateNetwork)]
     public void Unauthenticated_public_listener_requires_the_insecure_flag()
     {
         var command = Snippets.Commands(Snippets.With("docs/deploy/listeners.md", "start --insecure-allow-public")).Single();
@@ -61,7 +61,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         _runner.AssertRoundTrip();
     }
 
-    [BrokerFact(Need.Kcat)]
+    [BrokerFact(Need.Kcat, Need.PrivateNetwork)]
     public void Each_listener_advertises_its_own_address()
     {
         _runner.Write("server.properties", Snippets.With("docs/deploy/listeners.md", "advertised.listeners=INSIDE"));
@@ -69,14 +69,14 @@ public sealed partial class SingleNodePageTests : IDisposable
         AssertAdvertised(9092, 29092);
     }
 
-    [BrokerFact(Need.Kcat)]
+    [BrokerFact(Need.Kcat, Need.PrivateNetwork)]
     public void Compose_environment_creates_a_listener_for_each_network()
     {
         StartWithContainerEnvironment(Snippets.With("docs/deploy/docker.md", "image: barnabas"));
         AssertAdvertised(9092, 29092);
     }
 
-    [BrokerFact(Need.Kcat)]
+    [BrokerFact(Need.Kcat, Need.PrivateNetwork)]
     public void Kubernetes_environment_advertises_the_pod_name()
     {
         StartWithContainerEnvironment(Snippets.With("docs/deploy/kubernetes.md", "svc.cluster.local"));

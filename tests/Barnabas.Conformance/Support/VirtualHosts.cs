@@ -4,8 +4,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>
-/// Virtual hosts for the nodes of a test: network namespaces with separate addresses, connected by a bridge that the test process can also
-/// use. Requires root. Owned by the test that created them, and removed on disposal.
+/// Virtual hosts for the nodes of a test: network namespaces with separate addresses, connected by a bridge in the test process's own
+/// namespace. Requires root. Owned by the test that created them, and removed on disposal.
 /// </summary>
 internal sealed class VirtualHosts : IDisposable
 {
@@ -95,7 +95,7 @@ internal sealed class VirtualHosts : IDisposable
 
     private static string? Probe()
     {
-        if (Needs.GetSkipReason([Need.Linux, Need.Root]) is { } reason)
+        if (Needs.GetSkipReason([Need.Root, Need.PrivateNetwork]) is { } reason)
         {
             return reason;
         }

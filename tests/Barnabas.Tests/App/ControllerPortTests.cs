@@ -46,7 +46,7 @@ public sealed class ControllerPortTests : IDisposable
             + "CONTROLLER another port", exception.Message);
     }
 
-    [Fact]
+    [PeerFact(Need.PrivateNetwork)]
     public void Wildcard_listener_accepts_IPv4_and_IPv6()
     {
         KeyValuePair<string, string> listeners = new("listeners", "PLAINTEXT://:0,CONTROLLER://127.0.0.1:0");

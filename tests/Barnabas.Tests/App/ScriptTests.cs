@@ -19,9 +19,10 @@ public sealed class ScriptTests : IDisposable
     {
         Directory.CreateDirectory(GetPath("checkout/src"));
         Directory.CreateDirectory(GetPath("checkout/bench"));
+        Directory.CreateDirectory(GetPath("checkout/tests"));
         Directory.CreateDirectory(GetPath("bin"));
         foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators", "bench/build",
-            "global.json", "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
+            "tests/isolate", "global.json", "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
         {
             File.Copy(Checkout.At(name), GetPath($"checkout/{name}"));
         }
@@ -196,9 +197,9 @@ public sealed class ScriptTests : IDisposable
     {
         WriteScript("bin/dotnet", """
             [ "$1" = test ] || exit 0
-            while [ "$1" != --logger ]; do shift; done
-            skip() { echo "<UnitTestResult testName=\"$1\" outcome=\"NotExecuted\"><Message>$2</Message></UnitTestResult>"; }
-            { echo '<UnitTestResult testName="T.Good" outcome="Passed" />'; skip T.A 'needs x'; skip T.B 'needs y'; skip T.C 'needs x'; } >"${2#*=}"
+            skip() { printf '[xUnit.net 00:00:01.00]     %s [SKIP]\n[xUnit.net 00:00:01.00]       %s\n' "$1" "$2"; }
+            skip T.A 'needs x'; skip T.B 'needs y'; skip T.C 'needs x'
+            printf 'Total tests: 4\n     Passed: 1\n    Skipped: 3\n'
             """);
         var output = Run("checkout/test", "--quick", "--only", "tests");
         Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", output);

@@ -18,6 +18,9 @@ public sealed class ScriptTests
     [PeerFact(Need.ShellCheck)]
     public void Shell_scripts_pass_shellcheck() => Run("shellcheck", Find(@"(ba)?sh", ".sh"));
 
+    [PeerFact(Need.Actionlint)]
+    public void Workflows_pass_actionlint() => Run("actionlint", Directory.GetFiles(Checkout.At(".github/workflows")));
+
     [PeerFact(Need.PythonCheckers)]
     [Trait("Category", "Slow")]
     public void Python_scripts_pass_flake8_and_mypy()

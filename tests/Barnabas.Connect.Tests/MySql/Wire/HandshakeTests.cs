@@ -61,20 +61,20 @@ public sealed class HandshakeTests
 
     [Fact]
     public void Packet_before_the_TLS_handshake_is_rejected() => Assert.EndsWith(
-        "unencrypted bytes follow the greeting", Connect([.. Frame(0, Hello), .. Frame(3, [0, 0, 0])], SourceTls.Require).Message);
+        "unencrypted bytes follow the greeting", Connect([.. Frame(0, Hello), .. Frame(3, [0, 0, 0])], SourceTls.Require)?.Message);
 
     [Fact]
     public void Request_for_the_password_in_clear_text_is_rejected() => Assert.Contains(
         "unsupported plug-in mysql_clear_password",
-        Connect([.. Frame(0, Hello), .. Frame(2, [0xFE, .. "mysql_clear_password\0"u8])]).Message);
+        Connect([.. Frame(0, Hello), .. Frame(2, [0xFE, .. "mysql_clear_password\0"u8])])?.Message);
 
     [Fact]
     public void Packet_out_of_sequence_is_rejected() =>
-        Assert.EndsWith("packet 7 arrived in place of packet 2", Connect([.. Frame(0, Hello), .. Frame(7, [0, 0, 0])]).Message);
+        Assert.EndsWith("packet 7 arrived in place of packet 2", Connect([.. Frame(0, Hello), .. Frame(7, [0, 0, 0])])?.Message);
 
     [Fact]
     public void Request_for_a_local_file_is_rejected() => Assert.Contains(
-        "sent an invalid response", Connect([.. Frame(0, Hello), .. Frame(2, [0, 0, 0]), .. Frame(1, [0xFB, .. "file"u8])]).Message);
+        "sent an invalid response", Connect([.. Frame(0, Hello), .. Frame(2, [0, 0, 0]), .. Frame(1, [0xFB, .. "file"u8])])?.Message);
 
     [Fact]
     public void Announced_length_allocates_nothing()
@@ -110,7 +110,7 @@ public sealed class HandshakeTests
     private static byte[] Frame(byte sequence, byte[] payload) => [(byte)payload.Length, 0, 0, sequence, .. payload];
 
     /// <summary>Runs a query against a listener that sends fixed bytes, and returns the exception, if any.</summary>
-    private static Exception Connect(byte[] responses, SourceTls tls = SourceTls.Off)
+    private static Exception? Connect(byte[] responses, SourceTls tls = SourceTls.Off)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -129,7 +129,6 @@ public sealed class HandshakeTests
         });
         sender.Join();
         accepted?.Dispose();
-        Assert.NotNull(error);
         return error;
     }
 }

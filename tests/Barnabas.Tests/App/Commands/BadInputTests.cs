@@ -1,12 +1,15 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using Barnabas.App;
 using Barnabas.App.Commands;
 using Barnabas.App.Commands.Migration;
 using Barnabas.App.KafkaScripts;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
+using Barnabas.Shared;
+using Command = System.CommandLine.Command;
 
 namespace Barnabas.Tests.App.Commands;
 
@@ -64,7 +67,7 @@ public sealed class BadInputTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _shell.DisposeAsync();
 
-    [Fact]
+    [PeerFact(Need.PrivateNetwork)]
     public async Task Commands_report_invalid_arguments_and_files()
     {
         var random = new Random(_seed);
@@ -77,7 +80,7 @@ public sealed class BadInputTests : IAsyncLifetime
                 .Select(_ => Generate(each.Values, each.Command, random))));
     }
 
-    [Fact]
+    [PeerFact(Need.PrivateNetwork)]
     public async Task Kafka_tools_report_invalid_arguments_and_files()
     {
         var random = new Random(_seed);
@@ -98,6 +101,7 @@ public sealed class BadInputTests : IAsyncLifetime
             [
                 name, "--bootstrap-server", _shell.Broker.BootstrapServers, .. start,
                 .. random.GetItems(options, random.Next(1, 3)).Select(option => "--" + option.TrimEnd('?') + (!option.Contains('=') ? ""
+                    : IsAddress(option) ? _shell.Broker.BootstrapServers
                     : Pick(random, option.EndsWith("file=", StringComparison.Ordinal)
                         || option is "command-config=" or "consumer.config=" ? _files : Values))),
             ];
@@ -126,6 +130,9 @@ public sealed class BadInputTests : IAsyncLifetime
         Assert.Equal(CrashHandler.InternalError, CrashHandler.Report(new KeyNotFoundException()));
         Assert.Equal(CommandRunner.BrokenPipe, CrashHandler.Report(new BrokenPipeException()));
     }
+
+    // A random value of such an option would name another host. The network namespace contains any option that this pattern misses.
+    private static bool IsAddress(string name) => Regex.IsMatch(name, "HOST:|URL|bootstrap");
 
     private static string Pick(Random random, string[] values) => values[random.Next(values.Length)];
 
@@ -172,10 +179,7 @@ public sealed class BadInputTests : IAsyncLifetime
         {
             args.AddRange(option.Name switch
             {
-                "--brokers" => [option.Name, _shell.Broker.BootstrapServers],
-
-                // A random source of a mirror would be the name of another host.
-                "--from" when words[0] == "mirror" => [option.Name, _shell.Broker.BootstrapServers],
+                _ when IsAddress(option.HelpName ?? "") || IsAddress(option.Name) => [option.Name, _shell.Broker.BootstrapServers],
                 "--folder" => [option.Name, _shell.Folder],
                 "--password-file" => [option.Name, Pick(random, _files)],
                 "--seconds" => [option.Name, "0"],

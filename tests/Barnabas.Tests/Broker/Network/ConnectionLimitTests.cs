@@ -6,6 +6,7 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Messages;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Network;
 
@@ -126,7 +127,7 @@ public sealed class ConnectionLimitTests
         Assert.Contains("in use", failure.Message);
     }
 
-    [Theory]
+    [PeerTheory(Need.PrivateNetwork)]
     [MemberData(nameof(Kinds))]
     public async Task Listeners_have_separate_names_handlers_and_addresses(TransportKind kind)
     {
