@@ -8,15 +8,15 @@ public sealed class KafkaScriptTests
 {
     [ProgramTheory]
     [InlineData("topics")]
-    [InlineData("records")]
-    [InlineData("groups")]
-    [InlineData("settings")]
-    [InlineData("quotas")]
+    [InlineData("records", Traits = ["Category", "Slow"])]
+    [InlineData("groups", Traits = ["Category", "Slow"])]
+    [InlineData("settings", Traits = ["Category", "Slow"])]
+    [InlineData("quotas", Traits = ["Category", "Slow"])]
     [InlineData("storage")]
     [InlineData("acls")]
-    [InlineData("users")]
+    [InlineData("users", Traits = ["Category", "Slow"])]
     [InlineData("tokens")]
-    [InlineData("cluster")]
+    [InlineData("cluster", Traits = ["Category", "Slow"])]
     public void Output_matches_Kafkas_tools(string name)
     {
         var transcript = new Transcript(name);

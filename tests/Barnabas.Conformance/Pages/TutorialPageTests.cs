@@ -13,6 +13,7 @@ public sealed partial class TutorialPageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [ProgramFact]
+    [Trait("Category", "Basic")]
     public void Readme_starts_a_broker_and_round_trips_a_record()
     {
         var start = Snippets.Commands(Snippets.With("README.md", "./barnabas start"))[0];
@@ -23,6 +24,7 @@ public sealed partial class TutorialPageTests : IDisposable
     }
 
     [ProgramFact]
+    [Trait("Category", "Basic")]
     public void Tutorial_cluster_keeps_working_while_a_broker_is_stopped()
     {
         _runner.Write("cluster.properties", Snippets.With("docs/get-started/tutorial-cluster.md", "controller.quorum.voters"));

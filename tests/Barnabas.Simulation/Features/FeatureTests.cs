@@ -24,6 +24,7 @@ public sealed class FeatureTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Basic")]
     public void Same_seed_gives_the_same_history()
     {
         var plan = Enumerable.Range(0, int.MaxValue).Select(seed => new FeaturePlan((ulong)seed))

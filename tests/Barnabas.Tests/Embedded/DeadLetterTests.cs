@@ -84,6 +84,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Basic")]
     public void Large_record_is_copied_compressed_and_an_omitted_copy_is_logged()
     {
         var random = new byte[150_000];

@@ -34,6 +34,7 @@ public sealed class SignInTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("barnabas.console.listener.name")]
+    [Trait("Category", "Basic")]
     public async Task Nothing_is_served_before_a_sign_in_or_after_a_sign_out()
     {
         var topic = await _console.CreateTopicAsync(1, "private");

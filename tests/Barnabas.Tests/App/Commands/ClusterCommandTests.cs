@@ -20,6 +20,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Basic")]
     public async Task Rebalance_and_replication_factor_change_only_with_execute()
     {
         await _cluster.CreateTopicAsync("t", string.Join(',', Enumerable.Repeat(1, 6)), isFilled: true);

@@ -7,6 +7,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class ConfigCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Basic")]
     public async Task Config_is_set_unset_and_shown_with_its_source()
     {
         var result = await shell.RunAsync("""

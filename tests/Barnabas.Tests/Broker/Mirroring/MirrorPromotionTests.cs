@@ -47,6 +47,7 @@ public sealed class MirrorPromotionTests : MirrorSites
 
     [Fact]
     [ConfigKey("barnabas.mirror.forced")]
+    [Trait("Category", "Basic")]
     public async Task Planned_promotion_waits_for_the_group_offsets_and_forced_promotion_aborts_open_transactions()
     {
         await StartMirrorAsync();

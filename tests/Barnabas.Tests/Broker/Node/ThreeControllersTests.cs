@@ -32,6 +32,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
+    [Trait("Category", "Basic")]
     public async Task Metadata_changes_continue_when_any_node_stops()
     {
         await Task.WhenAll(_nodes.Select(node => node.Start()));

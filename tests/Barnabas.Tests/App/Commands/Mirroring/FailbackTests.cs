@@ -13,6 +13,7 @@ public sealed class FailbackTests : MirroredClusters
     private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}";
 
     [Fact]
+    [Trait("Category", "Basic")]
     public async Task Tail_has_every_record_that_the_promoted_cluster_lacks_or_has_aborted()
     {
         await MirrorAsync();
