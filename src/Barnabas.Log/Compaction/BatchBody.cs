@@ -24,9 +24,11 @@ internal sealed class BatchBody : IDisposable
                 ? CopyUncompressed(body)
                 : RecordCompression.Decompress(header.Compression, body, _records, MaxDecompressedBytes) == ErrorCode.None;
             var reader = CreateReader(header);
+            var previousDelta = -1;
             while (isReadable && reader.TryRead(out var record))
             {
-                isReadable = record.OffsetDelta >= 0 && record.OffsetDelta <= header.LastOffsetDelta;
+                isReadable = record.OffsetDelta > previousDelta && record.OffsetDelta <= header.LastOffsetDelta;
+                previousDelta = record.OffsetDelta;
             }
 
             return isReadable;

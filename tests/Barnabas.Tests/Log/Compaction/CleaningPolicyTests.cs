@@ -31,6 +31,20 @@ public sealed class CleaningPolicyTests : IDisposable
         Assert.Equal([0L, 2, 3], ReadOffsets());
     }
 
+    [Theory, InlineData(1), InlineData(2)]
+    public void Batch_whose_offsets_do_not_ascend_is_copied_unchanged(int firstOffsetDelta)
+    {
+        // The offset delta is a zigzag varint that follows the record's length, attributes and timestamp delta.
+        var batch = CompactedLog.Batch(new BatchOptions { PartitionLeaderEpoch = 0 }, 1, "a=1", "b=1", "c=1");
+        batch[RecordBatchHeader.HeaderBytes + 3] = (byte)(2 * firstOffsetDelta);
+        BatchStamp.SetCrc(batch);
+        Assert.Equal(ErrorCode.None, _log.Fixture.AppendVerbatim(batch).ErrorCode);
+        _log.Append("c=2");
+        _log.Roll();
+        Assert.True(_log.Clean());
+        Assert.Equal(batch, LogFixture.ReadBytes(_log.View.Slice(0, batch.Length, ReadLimit.LogEnd, minOneBatch: true)));
+    }
+
     [Fact]
     public void Aborted_batch_beyond_the_offset_map_is_removed()
     {
