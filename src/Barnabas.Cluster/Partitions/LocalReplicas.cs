@@ -225,8 +225,7 @@ public sealed class LocalReplicas
             }
             else
             {
-                var config = isMirror ? GetConfig(topic.Name) : replica.State.Config;
-                UpdateState(replica, ReplicaState.From(partition, config, _dependencies.NodeId), round);
+                UpdateState(replica, partition, isMirror ? GetConfig(topic.Name) : null, round);
                 if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
                     Placer.ReportDirectory(replica, partition);
@@ -254,7 +253,7 @@ public sealed class LocalReplicas
                 {
                     if (Table.Find(topic.Id, i) is { } replica)
                     {
-                        UpdateState(replica, ReplicaState.From(topic.Partitions[i], config, _dependencies.NodeId), round);
+                        UpdateState(replica, topic.Partitions[i], config, round);
                         if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                         {
                             Placer.ReportDirectory(replica, topic.Partitions[i]);
@@ -310,13 +309,14 @@ public sealed class LocalReplicas
         }
     }
 
-    private void UpdateState(Replica replica, ReplicaState state, ChangeRound round)
+    // A null configuration keeps the current one. Only the shard knows it, because an earlier change may still be in the shard's queue.
+    private void UpdateState(Replica replica, PartitionImage partition, LogConfig? config, ChangeRound round)
     {
         _dependencies.Loop.CheckOwned();
         round.Begin();
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
-            replica.TryRun(() => replica.UpdateState(state));
+            replica.TryRun(() => replica.UpdateState(ReplicaState.From(partition, config ?? replica.State.Config, _dependencies.NodeId)));
             round.Done();
         }));
         Changed?.Invoke(replica, true);
