@@ -54,7 +54,7 @@ public sealed class MirrorLeader
     {
         var (state, view) = (replica.State, replica.View);
         var copiedEnd =
-            Math.Min(view.LogEndOffset, state.IsLeader && state.ReplicaCount == 1 ? replica.Term.StartOffset : long.MaxValue);
+            Math.Min(view.LogEndOffset, state.IsLeader && state.ReplicaCount == 1 ? replica.Term.CopiedEndOffset : long.MaxValue);
         var isCompacted = state.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
         return Math.Max(view.FirstDirtyOffset, isCompacted ? Math.Max(view.ActiveSegmentOffset, copiedEnd) : -1);
     }

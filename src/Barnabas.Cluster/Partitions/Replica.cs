@@ -62,7 +62,9 @@ public sealed class Replica
             _isHandingOver = replaced._isHandingOver;
         }
 
-        Term = state.IsLeader ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset) : LeaderTerm.None;
+        Term = !state.IsLeader ? LeaderTerm.None
+            : replaced is null || LeaderTerm.Begins(replaced.State, state) ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset)
+            : replaced.Term.Continue(log.LogEndOffset);
         StartEpoch(state);
         _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
@@ -166,7 +168,7 @@ public sealed class Replica
             state = before with { Config = state.Config };
         }
 
-        if (state.IsLeader && (!before.IsLeader || state.LeaderEpoch > before.LeaderEpoch + 1))
+        if (LeaderTerm.Begins(before, state))
         {
             Term = new LeaderTerm(state.LeaderEpoch, _log.LogEndOffset);
         }
@@ -380,13 +382,14 @@ public sealed class Replica
     public void HandOver(Action replicated)
     {
         Shard.Loop.CheckOwned();
+        _isHandingOver = true;
         if (_failure is not null)
         {
             replicated();
             return;
         }
 
-        (_isHandingOver, _pendingHandOver) = (true, (_log.LogEndOffset, replicated));
+        _pendingHandOver = (_log.LogEndOffset, replicated);
         Touch();
     }
 
@@ -721,7 +724,8 @@ public sealed class Replica
 
     private void StartEpoch(ReplicaState state)
     {
-        if (state.IsLeader)
+        // The log of an offline replica belongs to the thread that rewinds, replaces or closes it.
+        if (state.IsLeader && _failure is null)
         {
             _log.StartEpoch(state.LeaderEpoch);
         }

@@ -175,7 +175,9 @@ internal sealed class FollowerProgress(Replica replica)
         // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
         var staying = state.Isr.Except(lagging).Select(id => (id, GetBrokerEpoch(id)));
         return lagging.Count + _joining.Length == 0 ? null : new IsrProposal(
-            state.LeaderEpoch, state.PartitionEpoch, [.. staying, .. _joining.Select(follower => (follower.Id, follower.BrokerEpoch))]);
+            state.LeaderEpoch,
+            state.PartitionEpoch,
+            [.. staying, .. _joining.Select(follower => (follower.Id, GetEpochToPropose(follower)))]);
     }
 
     /// <summary>
@@ -246,6 +248,11 @@ internal sealed class FollowerProgress(Replica replica)
 
         return null;
     }
+
+    // Without a broker epoch, the controller cannot detect that a follower has restarted and lost records since the first attempt. An epoch
+    // that no broker has makes it reject the proposal, which releases the high watermark.
+    private long GetEpochToPropose(JoiningFollower follower) =>
+        follower.BrokerEpoch < 0 && GetEndOffset(follower.Id) < replica.View.HighWatermark ? long.MaxValue : follower.BrokerEpoch;
 
     private long GetBrokerEpoch(int followerId) => Find(followerId)?.Epoch ?? -1;
 

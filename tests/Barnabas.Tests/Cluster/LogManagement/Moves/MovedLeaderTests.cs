@@ -1,6 +1,8 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
+using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Cluster.Metadata;
 using Barnabas.Tests.Log;
@@ -62,6 +64,72 @@ public sealed class MovedLeaderTests : IDisposable
     {
         MoveDuring(() => OnLeader(leader => leader.HandOver(() => { })));
         Assert.True(_fixture.Find()!.DelaysAcks);
+    }
+
+    [Fact]
+    public void Handover_that_begins_while_the_replica_is_offline_applies_after_the_move()
+    {
+        WhileOffline(source => source.HandOver(() => { }));
+        Assert.True(_fixture.Find()!.DelaysAcks);
+    }
+
+    [Fact]
+    public void Offline_replica_starts_no_epoch_in_the_log_that_it_has_given_up()
+    {
+        var latest = -1;
+        WhileOffline(source =>
+        {
+            source.UpdateState(source.State with { LeaderEpoch = 1 });
+            latest = source.Log.Publish(1).Epochs.Latest;
+        });
+        Assert.Equal(0, latest);
+    }
+
+    // Share partitions compare their stored state with this offset to detect lost records.
+    [Fact]
+    public void Term_still_starts_at_the_election_after_the_move()
+    {
+        ChangeLeader(-1);
+        ChangeLeader(1);
+        ChangeLeader(1);
+        MoveDuring(() => Assert.Equal(ErrorCode.None, AppendFinally(ErrorCode.None)));
+        Assert.Equal((1, 1), (_fixture.Find()!.Term.FirstEpoch, _fixture.Find()!.Term.StartOffset));
+    }
+
+    [Fact]
+    public void Records_that_the_move_has_copied_count_as_compacted_for_a_mirror()
+    {
+        MoveDuring(() => { });
+        var compacted = _fixture.Config with { Cleanup = CleanupPolicy.Compact };
+        OnLeader(leader => leader.UpdateState(leader.State with { Config = compacted }));
+        Assert.Equal(1, MirrorLeader.GetCleanedOffset(_fixture.Find()!));
+    }
+
+    [Fact]
+    public void Repeated_proposal_cannot_add_a_follower_without_a_broker_epoch_that_has_lost_records()
+    {
+        OnLeader(leader => leader.Followers.OnFetch(2, leader.State.LeaderEpoch, 1, 0, 0));
+        OnLeader(leader => leader.ProposeIsr((_, _) => true));
+        OnLeader(leader => leader.Followers.OnFetch(2, leader.State.LeaderEpoch, 0, -1, 0));
+        IsrProposal? proposal = null;
+        OnLeader(leader => proposal = leader.ProposeIsr((_, _) => true));
+        Assert.Equal([(1, -1), (2, long.MaxValue)], proposal?.Isr);
+    }
+
+    private void ChangeLeader(int leaderId)
+    {
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Leader = leaderId));
+        _fixture.Pump();
+    }
+
+    private void WhileOffline(Action<Replica> action)
+    {
+        var source = _fixture.MoveUntilAssigning(_fixture.B).Source;
+        _fixture.Respond();
+        _fixture.StepUntil(() => source.Failure is not null);
+        MovesFixture.OnShard(source, () => action(source));
+        _fixture.Advance(1);
+        Assert.NotSame(source, _fixture.Find());
     }
 
     // The controller's response arrives without its metadata record, so the partition epoch stays the same.
