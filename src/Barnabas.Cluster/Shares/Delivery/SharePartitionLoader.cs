@@ -81,7 +81,11 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
                 // A leader between the stored epoch and this one may have written since the summary, and more of its records are valid.
                 Send(ShareStateRequest.ReadSummary(partition.Key), current =>
                 {
-                    if (current.LeaderEpoch > storedEpoch && current.LeaderEpoch < term.FirstEpoch)
+                    if (current.LeaderEpoch > partition.LeaderEpoch)
+                    {
+                        partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
+                    }
+                    else if (current.LeaderEpoch > storedEpoch && current.LeaderEpoch < term.FirstEpoch)
                     {
                         Read(term, current, epoch);
                     }

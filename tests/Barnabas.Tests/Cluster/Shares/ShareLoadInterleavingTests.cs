@@ -29,6 +29,36 @@ public sealed class ShareLoadInterleavingTests
     public void Records_are_skipped_if_the_coordinator_ignores_the_valid_end_offset() =>
         Assert.StartsWith("Delivered '15-19#1'", FindFailures(Initial.ValidProgress, hasLoss: true, ignoresValidEnd: true).First());
 
+    [Fact]
+    public void Leader_discards_nothing_after_a_summary_has_shown_its_successor()
+    {
+        using var share = new ShareFixture(segmentBytes: 1 << 20);
+        share.ChangeLeader(share.Topic, isLeader: true, 2);
+        share.Append(ElectionOffset - 4);
+        share.ChangeLeader(share.Topic, isLeader: true);
+        var scenario = new Scenario(Initial.Initialized, HasLoss: true, Epoch: 2, WritesRange: true, IgnoresValidEnd: false);
+        using var deposed = RunDeposedLeader(share, scenario, []).GetEnumerator();
+        deposed.MoveNext();
+        share.HoldsRequests = true;
+        share.Fetch("a");
+        Answer(ApiKey.ReadShareGroupStateSummary);
+        Answer(ApiKey.ReadShareGroupState);
+        deposed.MoveNext();
+        deposed.MoveNext();
+        Answer(ApiKey.ReadShareGroupState);
+        share.Call(ShareStateRequest.Read(share.Key, 99));
+        Answer(ApiKey.ReadShareGroupStateSummary);
+        Assert.DoesNotContain(share.Held, held => held.Request.Api == ApiKey.InitializeShareGroupState);
+
+        void Answer(ApiKey api)
+        {
+            var held = share.Held.Dequeue();
+            Assert.Equal(api, held.Request.Api);
+            held.Done(share.Call(held.Request));
+            share.Host.Pump();
+        }
+    }
+
     private static IEnumerable<string> FindFailures(Initial initial, bool hasLoss, bool ignoresValidEnd = false)
     {
         foreach (var (epoch, writesRange) in new[] { (0, false), (2, false), (0, true), (2, true) })
