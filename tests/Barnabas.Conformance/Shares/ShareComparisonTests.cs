@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Conformance.Groups;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -6,7 +7,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Shares;
 
 /// <summary>
-/// Compares the responses of Barnabas and Kafka 4.4 to the 15 APIs of share groups and streams groups, and then has each program
+/// Compares the responses of Barnabas and Kafka 4.4 to the APIs of share, streams and classic groups, and then has each program
 /// continue with the other's stored state.
 /// </summary>
 public sealed class ShareComparisonTests
@@ -14,6 +15,8 @@ public sealed class ShareComparisonTests
     private static readonly Dictionary<string, string> Settings = new()
     {
         ["offsets.topic.num.partitions"] = "1",
+        ["group.max.size"] = "3",
+        ["group.min.session.timeout.ms"] = "100",
         ["group.consumer.assignment.interval.ms"] = "0",
         ["group.share.assignment.interval.ms"] = "0",
         ["group.streams.assignment.interval.ms"] = "0",
@@ -55,6 +58,7 @@ public sealed class ShareComparisonTests
             script.RunFirstPart();
             new ShareGroupScript(broker.Port, connection, transcript).RunFirstPart();
             new StreamsGroupScript(broker.Port, connection, transcript).RunFirstPart();
+            new ClassicGroupScript(broker.Port, transcript).RunFirstPart();
             broker.Kill();
         }
 
@@ -64,6 +68,7 @@ public sealed class ShareComparisonTests
         rest.RunSecondPart();
         new ShareGroupScript(successor.Port, reconnected, transcript).RunSecondPart();
         new StreamsGroupScript(successor.Port, reconnected, transcript).RunSecondPart();
+        new ClassicGroupScript(successor.Port, transcript).RunSecondPart();
         return transcript.Steps;
     }
 
