@@ -173,7 +173,7 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
             coordinator.Sessions.StopAll();
             foreach (var member in coordinator.Groups.OfType<ClassicGroup>().SelectMany(group => group.Members))
             {
-                member.Session?.Cancel();
+                member.Session?.Deadline.Cancel();
             }
         }
     }

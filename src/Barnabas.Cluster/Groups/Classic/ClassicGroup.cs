@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -24,10 +23,15 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// </summary>
     public bool IsConverted { get; set; }
 
-    public ClassicState State { get; private set; }
+    /// <summary>The latest round, or null if the group is empty or has not rebalanced since it was restored from its record.</summary>
+    public Round? Round { get; private set; }
 
-    /// <summary>The previous state. A group that was empty applies the initial rebalance delay.</summary>
-    public ClassicState PreviousState { get; private set; }
+    public ReservedIds Reserved { get; } = new();
+
+    public ClassicState State => Round?.State ?? (IsEmpty ? ClassicState.Empty : ClassicState.Stable);
+
+    /// <summary>Whether the members may continue with their assignments without a rebalance.</summary>
+    public bool HasValidAssignment => State == ClassicState.Stable && !IsConverted;
 
     /// <summary>The time of the last state change, or -1. An empty group's offsets expire relative to it.</summary>
     public long StateTimestampMs { get; set; } = -1;
@@ -49,27 +53,6 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>The members, in join order unless some have left.</summary>
     public Dictionary<string, ClassicMember>.ValueCollection Members => _members.Values;
 
-    /// <summary>The member IDs that were issued but have not rejoined yet, with their expiration timers.</summary>
-    public Dictionary<string, LoopTimer> PendingMembers { get; } = [];
-
-    /// <summary>Members of this generation that have not synced yet.</summary>
-    public HashSet<string> PendingSync { get; } = [];
-
-    /// <summary>The number of members with a parked JoinGroup request.</summary>
-    public int AwaitingJoinCount { get; private set; }
-
-    /// <summary>Whether a member joined during the initial rebalance delay, which extends the delay.</summary>
-    public bool NewMemberAdded { get; set; }
-
-    /// <summary>The remaining time by which the initial delay may be extended.</summary>
-    public int RemainingInitialDelayMs { get; set; }
-
-    /// <summary>The timer that ends the join phase.</summary>
-    public LoopTimer? JoinTimer { get; set; }
-
-    /// <summary>The timer that ends the sync phase.</summary>
-    public LoopTimer? SyncTimer { get; set; }
-
     /// <inheritdoc/>
     public override string Type => "classic";
 
@@ -85,23 +68,6 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>Whether the members are consumers, whose subscriptions can be parsed.</summary>
     public bool HasConsumers => ProtocolType == "consumer";
 
-    /// <summary>The longest rebalance timeout of any member.</summary>
-    public int RebalanceTimeoutMs
-    {
-        get
-        {
-            var longest = 0;
-            foreach (var member in _members.Values)
-            {
-                longest = Math.Max(longest, member.RebalanceTimeoutMs);
-            }
-
-            return longest;
-        }
-    }
-
-    public bool HasAllJoined => AwaitingJoinCount == _members.Count && PendingMembers.Count == 0;
-
     /// <inheritdoc/>
     public override bool CanDelete => State == ClassicState.Empty;
 
@@ -112,8 +78,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         {
             if (coordinator.Remove(record.GroupId) is ClassicGroup removed)
             {
-                removed.CancelTimers();
-                Membership.Dissolve(removed);
+                removed.Close(ErrorCode.RebalanceInProgress);
             }
 
             return;
@@ -144,47 +109,20 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <inheritdoc/>
     public override void OnLoaded(GroupCoordinator coordinator)
     {
-        foreach (var member in Members)
+        StartSessions(coordinator);
+        if (IsConverted || MemberCount > coordinator.Config.MaxGroupSize)
         {
-            MemberSessions.Start(coordinator, this, member, member.SessionTimeoutMs);
-        }
-
-        if (MemberCount > coordinator.Config.MaxGroupSize || IsConverted)
-        {
-            // A rebalance is needed in two cases. If group.max.size was lowered, it rejects the excess members. If the previous coordinator
-            // downgraded the group, it reassigns the partitions of the last consumer-protocol member.
-            coordinator.Submit(new StartRebalanceOperation(this, Generation));
+            JoinRound.Require(this, coordinator);
         }
     }
 
     /// <inheritdoc/>
-    public override void OnUnloaded(ErrorCode error)
-    {
-        CancelTimers();
-        foreach (var member in Members)
-        {
-            member.Session?.Cancel();
-            member.AwaitingJoin?.Finish(error);
-            member.AwaitingSync?.Finish(error);
-        }
-    }
-
-    public void MoveTo(ClassicState state, long nowMs)
-    {
-        PreviousState = State;
-        State = state;
-        StateTimestampMs = nowMs;
-    }
+    public override void OnUnloaded(ErrorCode error) => Close(error);
 
     public ClassicMember? Find(string memberId) => _members.GetValueOrDefault(memberId);
 
     /// <summary>Returns the member ID for an instance ID, or null.</summary>
     public string? FindStatic(string instanceId) => _staticMembers.GetValueOrDefault(instanceId);
-
-    /// <summary>Whether a member with these protocols may join.</summary>
-    public bool Accepts(string protocolType, List<JoinGroupRequest.JoinGroupRequestProtocol> protocols) => IsEmpty
-        ? protocolType.Length > 0 && protocols.Count > 0
-        : protocolType == ProtocolType && _votes.AllSupportAny(protocols, _members.Count);
 
     /// <summary>Validates a request's member ID and instance ID. Returns None, UnknownMemberId or FencedInstanceId.</summary>
     public ErrorCode Validate(string memberId, string? instanceId)
@@ -206,65 +144,93 @@ internal sealed class ClassicGroup(string id) : Group(id)
         return _members.ContainsKey(memberId) ? ErrorCode.None : ErrorCode.UnknownMemberId;
     }
 
+    /// <summary>Whether a member, or a newcomer if null, fits in the group. In a join round, only the members that joined count.</summary>
+    public bool HasPlace(ClassicMember? member, int places) => Round is JoinRound round
+        ? round.RequestCount < places || (member is not null && round.HasRequest(member))
+        : MemberCount < places || member is not null;
+
+    /// <summary>Whether a member with this offer would share a protocol with all current members.</summary>
+    public bool Accepts(string protocolType, MemberOffer offer) => IsEmpty
+        ? protocolType.Length > 0 && offer.Protocols.Count > 0
+        : protocolType == ProtocolType && _votes.AllSupportAny(offer.Protocols, MemberCount);
+
+    /// <summary>Adds a member without starting a timer. The first member becomes the leader and sets the protocol type.</summary>
     public void Add(ClassicMember member, string protocolType)
     {
-        if (_members.Count == 0)
+        if (IsEmpty)
         {
-            ProtocolType = protocolType;
+            (LeaderId, ProtocolType) = (member.Id, protocolType);
         }
 
-        LeaderId ??= member.Id;
-        _members.Add(member.Id, member);
+        Index(member);
         _votes.Add(member);
-        if (member.InstanceId is { } instanceId)
-        {
-            _staticMembers[instanceId] = member.Id;
-        }
     }
 
-    /// <summary>Removes a member. The caller must first respond to its parked requests.</summary>
+    /// <summary>Removes a member with its session and its open request. The group must rebalance in the same decision.</summary>
     public void Remove(ClassicMember member)
     {
-        Check.That(member.AwaitingJoin is null && member.AwaitingSync is null);
-        member.Session?.Cancel();
-        _members.Remove(member.Id);
+        Round?.Dismiss(member, ErrorCode.UnknownMemberId);
+        member.Session?.Deadline.Cancel();
         _votes.Remove(member);
-        if (member.InstanceId is { } instanceId)
+        _members.Remove(member.Id);
+        if (member.InstanceId is not null)
         {
-            _staticMembers.Remove(instanceId);
+            _staticMembers.Remove(member.InstanceId);
         }
 
-        PendingSync.Remove(member.Id);
         if (LeaderId == member.Id)
         {
-            LeaderId = FirstMember(_ => true)?.Id;
+            LeaderId = _members.Keys.FirstOrDefault();
         }
     }
 
-    /// <summary>Gives a static member a new member ID.</summary>
-    public void Rename(ClassicMember member, string newId)
+    /// <summary>Gives a static member another ID, and fences the request that is open under its current ID.</summary>
+    public void Rename(ClassicMember member, string memberId)
     {
-        Check.That(member.InstanceId is not null && member.AwaitingJoin is null && member.AwaitingSync is null);
-        _members.Remove(member.Id);
+        Round?.Dismiss(member, ErrorCode.FencedInstanceId);
         if (LeaderId == member.Id)
         {
-            LeaderId = newId;
+            LeaderId = memberId;
         }
 
-        PendingSync.Remove(member.Id);
-        member.Id = newId;
-        _members.Add(newId, member);
-        _staticMembers[member.InstanceId] = newId;
+        _members.Remove(member.Id);
+        member.Id = memberId;
+        Index(member);
     }
 
-    /// <summary>Updates a rejoining member's protocols and timeouts.</summary>
-    public void Update(ClassicMember member, List<JoinGroupRequest.JoinGroupRequestProtocol> protocols, int rebalanceMs, int sessionMs)
+    public void SetOffer(ClassicMember member, MemberOffer offer)
     {
         _votes.Remove(member);
-        member.Protocols = protocols;
+        member.Offer = offer;
         _votes.Add(member);
-        member.RebalanceTimeoutMs = rebalanceMs;
-        member.SessionTimeoutMs = sessionMs;
+    }
+
+    /// <summary>Returns the member's session, which is created on first use because groups are restored without a coordinator.</summary>
+    public ClassicSession GetSession(ClassicMember member, GroupCoordinator coordinator) =>
+        member.Session ??= new ClassicSession(this, member, coordinator);
+
+    public void StartSessions(GroupCoordinator coordinator)
+    {
+        foreach (var member in Members)
+        {
+            GetSession(member, coordinator).Renew();
+        }
+    }
+
+    /// <summary>Starts a rebalance after departures, and ends its join round if no more requests are expected.</summary>
+    public void Rebalance(in GroupContext turn) => JoinRound.Require(this, turn.Coordinator).EndIfComplete(turn);
+
+    /// <summary>Replaces a round that has ended.</summary>
+    public void SetRound(Round? round, long nowMs) => (Round, StateTimestampMs) = (round, nowMs);
+
+    /// <summary>Forms the next generation from the current members. The leader is null if there are none.</summary>
+    public void StartGeneration(ClassicMember? leader)
+    {
+        Generation++;
+        IsConverted = false;
+        LeaderId = leader?.Id;
+        ProtocolName = leader is null ? null : SelectProtocol();
+        SubscribedTopics = Subscription.GetTopics(this);
     }
 
     /// <summary>Copies the members' protocols and timeouts from an earlier instance of the group.</summary>
@@ -274,48 +240,13 @@ internal sealed class ClassicGroup(string id) : Group(id)
         {
             if (before.Find(member.Id) is { } known)
             {
-                Update(member, known.Protocols, known.RebalanceTimeoutMs, known.SessionTimeoutMs);
+                SetOffer(member, known.Offer);
             }
         }
     }
 
-    /// <summary>Sets or clears the member's parked JoinGroup request.</summary>
-    public void SetAwaitingJoin(ClassicMember member, JoinGroupOperation? operation)
-    {
-        AwaitingJoinCount += (operation is null ? 0 : 1) - (member.AwaitingJoin is null ? 0 : 1);
-        member.AwaitingJoin = operation;
-    }
-
-    /// <summary>Ensures that the leader is a member that has joined. Returns false if none has.</summary>
-    public bool ElectJoinedLeader()
-    {
-        if (LeaderId is { } leader && _members.TryGetValue(leader, out var member) && member.AwaitingJoin is not null)
-        {
-            return true;
-        }
-
-        if (FirstMember(other => other.AwaitingJoin is not null) is not { } joined)
-        {
-            return false;
-        }
-
-        LeaderId = joined.Id;
-        return true;
-    }
-
     /// <summary>Returns the protocol that the members vote for.</summary>
     public string SelectProtocol() => _votes.Select(_members.Values, _members[LeaderId!]);
-
-    /// <summary>Starts the next generation with the current members.</summary>
-    public void BeginGeneration(long nowMs)
-    {
-        Generation++;
-        IsConverted = false;
-        PendingSync.Clear();
-        ProtocolName = IsEmpty ? null : SelectProtocol();
-        SubscribedTopics = Subscription.GetTopics(this);
-        MoveTo(IsEmpty ? ClassicState.Empty : ClassicState.CompletingRebalance, nowMs);
-    }
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic) => HasConsumers && (SubscribedTopics is null || SubscribedTopics.Contains(topic));
@@ -323,26 +254,22 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <inheritdoc/>
     public override IEnumerable<string> ConsumedTopics => IsEmpty ? [] : SubscribedTopics ?? [];
 
-    private void CancelTimers()
+    private void Index(ClassicMember member)
     {
-        JoinTimer?.Cancel();
-        SyncTimer?.Cancel();
-        foreach (var pending in PendingMembers.Values)
+        _members[member.Id] = member;
+        if (member.InstanceId is not null)
         {
-            pending.Cancel();
+            _staticMembers[member.InstanceId] = member.Id;
         }
     }
 
-    private ClassicMember? FirstMember(Func<ClassicMember, bool> predicate)
+    private void Close(ErrorCode error)
     {
-        foreach (var member in _members.Values)
+        Round?.Abort(error);
+        Reserved.Clear();
+        foreach (var member in Members)
         {
-            if (predicate(member))
-            {
-                return member;
-            }
+            member.Session?.Deadline.Cancel();
         }
-
-        return null;
     }
 }

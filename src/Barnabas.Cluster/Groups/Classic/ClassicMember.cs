@@ -1,4 +1,3 @@
-using Barnabas.Base.Loops;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
@@ -28,36 +27,15 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
 
     public byte[] Assignment { get; set; } = [];
 
-    /// <summary>True until the member's first join phase completes. The client sends no heartbeats before then.</summary>
-    public bool IsNew { get; set; }
-
-    /// <summary>The parked JoinGroup request, or null.</summary>
-    public JoinGroupOperation? AwaitingJoin { get; set; }
-
-    /// <summary>The parked SyncGroup request, or null.</summary>
-    public SyncGroupOperation? AwaitingSync { get; set; }
-
-    /// <summary>The session timeout timer.</summary>
-    public LoopTimer? Session { get; set; }
-
-    /// <summary>Whether the protocols are identical in order and metadata.</summary>
-    public bool Matches(List<JoinGroupRequest.JoinGroupRequestProtocol> protocols)
+    /// <summary>The protocols and timeouts together. In a group, change them with <see cref="ClassicGroup.SetOffer"/>.</summary>
+    public MemberOffer Offer
     {
-        if (protocols.Count != Protocols.Count)
-        {
-            return false;
-        }
-
-        for (var i = 0; i < protocols.Count; i++)
-        {
-            if (protocols[i].Name != Protocols[i].Name || !protocols[i].Metadata.AsSpan().SequenceEqual(Protocols[i].Metadata))
-            {
-                return false;
-            }
-        }
-
-        return true;
+        get => new(Protocols, SessionTimeoutMs, RebalanceTimeoutMs);
+        set => (Protocols, SessionTimeoutMs, RebalanceTimeoutMs) = value;
     }
+
+    /// <summary>The session, or null until an active coordinator starts it.</summary>
+    public ClassicSession? Session { get; set; }
 
     /// <summary>Returns the member's metadata for a protocol, or an empty array if it does not support the protocol.</summary>
     public byte[] GetMetadata(string? protocol)

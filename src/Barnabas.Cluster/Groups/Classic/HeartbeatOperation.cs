@@ -51,7 +51,7 @@ public sealed class HeartbeatOperation(HeartbeatRequest request, Action<Heartbea
             return ErrorCode.IllegalGeneration;
         }
 
-        MemberSessions.Renew(coordinator, group, group.Find(request.MemberId)!);
+        group.GetSession(group.Find(request.MemberId)!, coordinator).Renew();
         return group.State == ClassicState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 }

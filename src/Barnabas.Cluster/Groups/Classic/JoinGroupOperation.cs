@@ -10,79 +10,81 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// Handles JoinGroup for a new, rejoining or static member, and waits until all members have joined. Created on any thread, then owned by
-/// the coordinator's loop.
+/// Handles JoinGroup: identifies the sender, then responds or passes the request to the group's <see cref="JoinRound"/>. Created on any
+/// thread, then owned by the coordinator's loop.
 /// </summary>
-public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller caller, Action<JoinGroupResponse> reply)
-    : GroupRequest<JoinGroupResponse>(reply)
+public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
 {
-    private const short FirstVersionWithKnownMemberId = 4;
-    private const short FirstVersionWithNullProtocol = 7;
-    private const short FirstVersionWithSkippedAssignment = 9;
+    private const short FirstVersionWithRebalanceTimeout = 1, FirstVersionWithReservedId = 4, FirstVersionWithNullProtocol = 7;
 
-    // The timeout of a member's first join. A new member sends no heartbeats, and a closed connection goes unnoticed while its request is
-    // parked.
-    private const int MaxFirstJoinMs = 300_000;
+    private readonly JoinGroupRequest _request;
+    private readonly GroupCaller _caller;
+    private readonly Action<JoinGroupResponse> _reply;
+    private GroupCoordinator? _resubmitTo;
+    private InstanceRestart? _writtenRestart;
 
-    private readonly Action<JoinGroupResponse> _reply = reply;
-    private GroupCoordinator? _creatingCoordinator;
-    private StaticRejoin? _rejoin;
+    /// <summary>Creates the operation for one request.</summary>
+    public JoinGroupOperation(JoinGroupRequest request, GroupCaller caller, Action<JoinGroupResponse> reply)
+        : base(reply)
+    {
+        _request = request;
+        _caller = caller;
+        _reply = reply;
+    }
 
-    private int NewIdBytes => Encoding.UTF8.GetByteCount(request.GroupInstanceId ?? caller.ClientId) + GroupCoordinator.MemberIdSuffixBytes;
+    private bool HasMemberId => _request.MemberId.Length > 0;
 
-    private int RebalanceTimeoutMs => caller.Version < 1 ? request.SessionTimeoutMs : request.RebalanceTimeoutMs;
+    private string IdPrefix => _request.GroupInstanceId ?? _caller.ClientId;
+
+    private MemberOffer Offer => new(
+        _request.Protocols, _request.SessionTimeoutMs,
+        _caller.Version < FirstVersionWithRebalanceTimeout ? _request.SessionTimeoutMs : _request.RebalanceTimeoutMs);
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config)
     {
-        if (request.GroupId.Length == 0)
+        if (_request.GroupId.Length == 0)
         {
             return ErrorCode.InvalidGroupId;
         }
 
-        if (request.SessionTimeoutMs < config.MinSessionTimeoutMs || request.SessionTimeoutMs > config.MaxSessionTimeoutMs)
+        if (_request.SessionTimeoutMs < config.MinSessionTimeoutMs || _request.SessionTimeoutMs > config.MaxSessionTimeoutMs)
         {
             return ErrorCode.InvalidSessionTimeout;
         }
 
-        // The generated member ID would not fit in the response.
-        return request.MemberId.Length == 0 && NewIdBytes > short.MaxValue ? ErrorCode.UnknownServerError : ErrorCode.None;
+        // A new ID must fit in the strings of responses and records.
+        var fits = HasMemberId || Encoding.UTF8.GetByteCount(IdPrefix) + GroupCoordinator.MemberIdSuffixBytes <= short.MaxValue;
+        return fits ? ErrorCode.None : ErrorCode.UnknownServerError;
     }
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         decision.DependsOn(-1);
-        var turn = new GroupContext(stateMachine, decision, nowMs);
-        var group = stateMachine.Find(request.GroupId);
-        if (Validate(stateMachine.Config, group) is var error and not ErrorCode.None)
+        if (Precheck(stateMachine.Config) is var error and not ErrorCode.None)
         {
-            Response = CreateRejection(error, request.MemberId);
+            Reject(error);
+            return;
         }
-        else if (group is ConsumerGroup { IsEmpty: false } consumer)
-        {
-            decision.DependsOn(decision.NextOffset - 1);
-            Response = ClassicMembers.Join(consumer, request, caller, turn);
-            if (Response.ErrorCode != ErrorCode.None)
-            {
-                decision.Truncate(0);
-                Response.ProtocolName = caller.Version >= FirstVersionWithNullProtocol ? null : "";
-            }
-        }
-        else if (group is not ClassicGroup classic)
-        {
-            // Create the classic group first, replacing an empty consumer or streams group. The member joins after the commit.
-            if (group is not null)
-            {
-                group.AddTombstones(decision);
-            }
 
-            decision.Add(RecordedGroup.CreateEmptyRecord(request.GroupId, nowMs));
-            _creatingCoordinator = stateMachine;
-        }
-        else
+        var turn = new GroupContext(stateMachine, decision, nowMs);
+        var group = stateMachine.Find(_request.GroupId);
+        switch (group)
         {
-            Join(classic, turn);
+            case ClassicGroup classic:
+                Join(classic, turn);
+                (classic.Round as JoinRound)?.EndIfComplete(turn);
+                break;
+            case ConsumerGroup { IsEmpty: false } consumer:
+                JoinConsumers(consumer, turn);
+                break;
+            case null or ConsumerGroup or StreamsGroup { IsEmpty: true }:
+                CreateGroup(group, turn);
+                break;
+            default:
+                Reject(ErrorCode.InconsistentGroupProtocol);
+                break;
         }
     }
 
@@ -90,221 +92,154 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     {
         ErrorCode = error,
         MemberId = memberId,
-        ProtocolName = caller.Version >= FirstVersionWithNullProtocol ? null : "",
+        ProtocolName = _caller.Version < FirstVersionWithNullProtocol ? "" : null,
     };
 
-    /// <summary>Creates the response after all members have joined. The leader receives the member list.</summary>
-    internal JoinGroupResponse CreateJoinedResponse(ClassicGroup group, ClassicMember member) =>
-        CreateResponse(group, member, group.LeaderId == member.Id, group.LeaderId!);
+    /// <inheritdoc/>
+    protected override JoinGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error, _request.MemberId);
 
     /// <inheritdoc/>
-    protected override JoinGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error, request.MemberId);
-
-    /// <inheritdoc/>
-    protected override JoinGroupResponse? CreateResponseAfterCommit()
+    protected override void OnCommitted()
     {
-        if (_creatingCoordinator is { } coordinator)
+        // The group that this request created may have changed since, so the join is decided from the beginning.
+        _resubmitTo?.SubmitLater(new JoinGroupOperation(_request, _caller, _reply));
+        if (_writtenRestart is { } restart && restart.OnCommitted() is var error and not ErrorCode.None)
         {
-            coordinator.Submit(new JoinGroupOperation(request, caller, _reply));
-            return null;
+            Response = CreateRejection(error, restart.NewId);
         }
-
-        // Only a static member that rejoins a stable group waits for a record.
-        var (group, member) = (_rejoin!.Group, _rejoin.Member);
-        if (!_rejoin.IsCurrent)
-        {
-            return CreateRejection(ErrorCode.FencedInstanceId, _rejoin.NewId);
-        }
-
-        if (caller.Version < FirstVersionWithSkippedAssignment)
-        {
-            // Older clients would compute a new assignment if the response named them as the group leader, so return the old leader ID.
-            return CreateResponse(group, member, withMembers: false, _rejoin.LeaderIdBefore);
-        }
-
-        var leads = group.LeaderId == member.Id;
-        var response = CreateResponse(group, member, leads, group.LeaderId!);
-        response.SkipAssignment = leads;
-        return response;
     }
 
     /// <inheritdoc/>
-    protected override void OnWriteFailed(ErrorCode error) => _rejoin?.Undo();
+    protected override void OnWriteFailed(ErrorCode error) => _writtenRestart?.OnWriteFailed();
 
-    private ErrorCode Validate(GroupConfig config, Group? group) =>
-        Precheck(config) is var precheckError and not ErrorCode.None ? precheckError
-        : group switch
+    private void CreateGroup(Group? replaced, in GroupContext turn)
+    {
+        if (HasMemberId)
         {
-            null or ConsumerGroup { IsEmpty: true } or StreamsGroup { IsEmpty: true } =>
-                request.MemberId.Length == 0 ? ErrorCode.None : ErrorCode.UnknownMemberId,
-            ClassicGroup or ConsumerGroup => ErrorCode.None,
-            _ => ErrorCode.InconsistentGroupProtocol,
-        };
+            Reject(ErrorCode.UnknownMemberId);
+            return;
+        }
+
+        replaced?.AddTombstones(turn.Decision);
+        turn.Decision.Add(RecordedGroup.CreateEmptyRecord(_request.GroupId, turn.NowMs));
+        _resubmitTo = turn.Coordinator;
+    }
+
+    private void JoinConsumers(ConsumerGroup group, in GroupContext turn)
+    {
+        Response = ClassicMembers.Join(group, _request, _caller, turn);
+        turn.Decision.DependsOn(turn.Decision.NextOffset - 1);
+        if (Response.ErrorCode != ErrorCode.None)
+        {
+            turn.Decision.Truncate(0);
+            Response = CreateRejection(Response.ErrorCode, Response.MemberId);
+        }
+    }
 
     private void Join(ClassicGroup group, in GroupContext turn)
     {
-        if (!Membership.HasCapacity(group, request.MemberId, turn.Coordinator.Config.MaxGroupSize))
+        var (memberId, instanceId) = (_request.MemberId, _request.GroupInstanceId);
+        var member = group.Find(memberId);
+        if (!group.HasPlace(member, turn.Coordinator.Config.MaxGroupSize))
         {
-            RejectForSize(group, turn);
+            // The client discards its ID, so a rebalance must not wait for it.
+            group.Reserved.Release(memberId);
+            if (member is not null)
+            {
+                group.Remove(member);
+            }
+
+            Response = CreateRejection(ErrorCode.GroupMaxSizeReached, "");
         }
-        else if (!group.Accepts(request.ProtocolType, request.Protocols))
+        else if (!group.Accepts(_request.ProtocolType, Offer))
         {
-            Response = CreateRejection(ErrorCode.InconsistentGroupProtocol, request.MemberId);
+            Reject(ErrorCode.InconsistentGroupProtocol);
         }
-        else if (request.MemberId.Length == 0)
+        else if (!HasMemberId)
         {
-            JoinAsNew(group, turn);
+            IssueId(group, turn);
+        }
+        else if (instanceId is null && group.Reserved.Release(memberId))
+        {
+            Admit(group, memberId, turn);
+        }
+        else if (group.Validate(memberId, instanceId) is var error and not ErrorCode.None)
+        {
+            Reject(error);
+        }
+        else if (IsRepetition(group, member!))
+        {
+            Response = JoinResponses.Create(group, member!);
         }
         else
         {
-            JoinAsKnown(group, turn);
+            group.SetOffer(member!, Offer);
+            Wait(group, member!, turn);
         }
     }
 
-    private void RejectForSize(ClassicGroup group, in GroupContext turn)
+    // A stable group's leader rejoins to compute a new assignment, such as for new partitions, even if its own metadata is unchanged.
+    private bool IsRepetition(ClassicGroup group, ClassicMember member) =>
+        (group.State == ClassicState.CompletingRebalance || (group.HasValidAssignment && member.Id != group.LeaderId))
+        && Offer.HasSameProtocols(member.Offer);
+
+    private void IssueId(ClassicGroup group, in GroupContext turn)
     {
-        MemberSessions.StopExpecting(group, request.MemberId);
-        if (group.Find(request.MemberId) is { } member)
+        if (_request.GroupInstanceId is { } instanceId && group.FindStatic(instanceId) is { } knownId)
         {
-            Membership.RemoveWithoutRebalance(group, member);
+            Restart(group, group.Find(knownId)!, turn);
+            return;
         }
 
-        Rebalance.CompleteIfAllJoined(group, turn);
-        Response = CreateRejection(ErrorCode.GroupMaxSizeReached, "");
-    }
-
-    private void JoinAsNew(ClassicGroup group, in GroupContext turn)
-    {
-        var newId = turn.Coordinator.NewMemberId(request.GroupInstanceId ?? caller.ClientId);
-        if (request.GroupInstanceId is { } instanceId)
+        var memberId = turn.Coordinator.NewMemberId(IdPrefix);
+        if (_request.GroupInstanceId is null && _caller.Version >= FirstVersionWithReservedId)
         {
-            if (group.FindStatic(instanceId) is { } oldId)
-            {
-                RejoinStatic(group, group.Find(oldId)!, newId, turn);
-            }
-            else
-            {
-                AddMember(group, newId, turn);
-            }
-        }
-        else if (caller.Version >= FirstVersionWithKnownMemberId)
-        {
-            // Require the client to rejoin with its ID. Otherwise, a client that times out before the response would leave a ghost member.
-            MemberSessions.Expect(turn.Coordinator, group, newId, request.SessionTimeoutMs);
-            Response = CreateRejection(ErrorCode.MemberIdRequired, newId);
+            group.Reserved.Add(memberId, _request.SessionTimeoutMs, group, turn.Coordinator);
+            Response = CreateRejection(ErrorCode.MemberIdRequired, memberId);
         }
         else
         {
-            AddMember(group, newId, turn);
+            Admit(group, memberId, turn);
         }
     }
 
-    private void JoinAsKnown(ClassicGroup group, in GroupContext turn)
+    private void Admit(ClassicGroup group, string memberId, in GroupContext turn)
     {
-        if (request.GroupInstanceId is null && MemberSessions.StopExpecting(group, request.MemberId))
+        var wasEmpty = group.State == ClassicState.Empty;
+        var member = new ClassicMember(memberId, _request.GroupInstanceId, _caller.ClientId, _caller.ClientHost) { Offer = Offer };
+        group.Add(member, _request.ProtocolType);
+        group.GetSession(member, turn.Coordinator).LimitFirstJoin();
+        if (wasEmpty)
         {
-            AddMember(group, request.MemberId, turn);
-            return;
+            InitialJoinRound.Start(group, turn);
+        }
+        else
+        {
+            (group.Round as InitialJoinRound)?.Extend();
         }
 
-        if (group.Validate(request.MemberId, request.GroupInstanceId) is var error and not ErrorCode.None)
-        {
-            Response = CreateRejection(error, request.MemberId);
-            return;
-        }
-
-        var member = group.Find(request.MemberId)!;
-        var isUnchanged = member.Matches(request.Protocols);
-        var leads = group.LeaderId == member.Id;
-        switch (group.State)
-        {
-            case ClassicState.CompletingRebalance when isUnchanged:
-                // The previous response was lost. Send it again.
-                Response = CreateJoinedResponse(group, member);
-                break;
-            case ClassicState.Stable when isUnchanged && !leads && !group.IsConverted:
-                Response = CreateResponse(group, member, withMembers: false, group.LeaderId!);
-                break;
-            default:
-                group.Update(member, request.Protocols, RebalanceTimeoutMs, request.SessionTimeoutMs);
-                Park(group, member, turn);
-                Rebalance.PrepareOrComplete(group, turn);
-                break;
-        }
+        Wait(group, member, turn);
     }
 
-    // A known static member has restarted.
-    private void RejoinStatic(ClassicGroup group, ClassicMember member, string newId, in GroupContext turn)
+    private void Restart(ClassicGroup group, ClassicMember member, in GroupContext turn)
     {
-        _rejoin = new StaticRejoin(turn.Coordinator, group, member, newId);
-        Membership.Replace(group, member, newId);
-        group.Update(member, request.Protocols, RebalanceTimeoutMs, request.SessionTimeoutMs);
-        MemberSessions.Renew(turn.Coordinator, group, member);
-        if (group is { State: ClassicState.Stable, IsConverted: false } && group.SelectProtocol() == group.ProtocolName)
+        var restart = new InstanceRestart(group, member, turn.Coordinator);
+        restart.Apply(Offer);
+        if (group.HasValidAssignment && group.SelectProtocol() == group.ProtocolName)
         {
-            // The assignment is unchanged. Only the new member ID must be recorded for the next coordinator.
-            turn.Decision.Add(RecordedGroup.CreateRecord(group, other => other.Assignment));
-            return;
+            _writtenRestart = restart;
+            restart.Write(turn);
+            Response = JoinResponses.CreateForRestart(group, member, restart.PreviousId, _caller.Version);
         }
-
-        _rejoin = null;
-        Park(group, member, turn);
-        Rebalance.PrepareOrComplete(group, turn);
+        else
+        {
+            Wait(group, member, turn);
+        }
     }
 
-    private void AddMember(ClassicGroup group, string memberId, in GroupContext turn)
-    {
-        var member = new ClassicMember(memberId, request.GroupInstanceId, caller.ClientId, caller.ClientHost)
-        {
-            Protocols = request.Protocols,
-            RebalanceTimeoutMs = RebalanceTimeoutMs,
-            SessionTimeoutMs = request.SessionTimeoutMs,
-            IsNew = true,
-        };
-        if (group.State == ClassicState.PreparingRebalance && group.PreviousState == ClassicState.Empty)
-        {
-            group.NewMemberAdded = true;
-        }
-
-        group.Add(member, request.ProtocolType);
-        Park(group, member, turn);
-        MemberSessions.Start(turn.Coordinator, group, member, MaxFirstJoinMs);
-        Rebalance.PrepareOrComplete(group, turn);
-    }
-
-    private void Park(ClassicGroup group, ClassicMember member, in GroupContext turn)
+    private void Wait(ClassicGroup group, ClassicMember member, in GroupContext turn)
     {
         turn.Decision.Defer();
-        var before = member.AwaitingJoin;
-        group.SetAwaitingJoin(member, this);
-
-        // The client has stopped waiting for the previous request.
-        before?.Respond(before.CreateRejection(ErrorCode.RebalanceInProgress, member.Id));
-    }
-
-    private static JoinGroupResponse CreateResponse(ClassicGroup group, ClassicMember member, bool withMembers, string leaderId)
-    {
-        var response = new JoinGroupResponse
-        {
-            GenerationId = group.Generation,
-            ProtocolType = group.ProtocolType,
-            ProtocolName = group.ProtocolName,
-            Leader = leaderId,
-            MemberId = member.Id,
-        };
-        if (withMembers)
-        {
-            foreach (var other in group.Members)
-            {
-                response.Members.Add(new JoinGroupResponse.JoinGroupResponseMember
-                {
-                    MemberId = other.Id,
-                    GroupInstanceId = other.InstanceId,
-                    Metadata = other.GetMetadata(group.ProtocolName),
-                });
-            }
-        }
-
-        return response;
+        JoinRound.Require(group, turn.Coordinator).Hold(member, this);
     }
 }

@@ -107,9 +107,9 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
 
             memberId = known;
         }
-        else if (MemberSessions.StopExpecting(group, memberId))
+        else if (group.Reserved.Release(memberId))
         {
-            _anyLeft = true;
+            _anyLeft |= group.State != ClassicState.Empty;
             return ErrorCode.None;
         }
 
@@ -118,7 +118,7 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
             return error;
         }
 
-        Membership.RemoveWithoutRebalance(group, group.Find(memberId)!);
+        group.Remove(group.Find(memberId)!);
         _anyLeft = true;
         return ErrorCode.None;
     }
@@ -127,7 +127,7 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
     {
         if (_anyLeft)
         {
-            Membership.RebalanceAfterLeave(group, turn);
+            group.Rebalance(turn);
         }
     }
 }

@@ -57,7 +57,7 @@ internal static class RecordedGroup
                 value.ProtocolType);
         }
 
-        group.MoveTo(group.IsEmpty ? ClassicState.Empty : ClassicState.Stable, value.CurrentStateTimestamp);
+        group.StateTimestampMs = value.CurrentStateTimestamp;
         group.ProtocolType = value.ProtocolType.Length == 0 ? null : value.ProtocolType;
         group.ProtocolName = value.Protocol;
         group.Generation = value.Generation;

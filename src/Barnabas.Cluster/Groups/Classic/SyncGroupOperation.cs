@@ -16,9 +16,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
 {
     private const short FirstVersionWithProtocol = 5;
 
-    private GroupCoordinator? _coordinator;
-    private ClassicGroup? _group;
-    private Dictionary<string, byte[]>? _assignments;
+    private Proposal? _proposal;
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config)
@@ -35,42 +33,32 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         decision.DependsOn(-1);
-        _coordinator = stateMachine;
         if (stateMachine.Find(request.GroupId) is ConsumerGroup consumer)
         {
             Response = ClassicMembers.Sync(consumer, request, stateMachine);
             return;
         }
 
-        _group = stateMachine.FindClassic(request.GroupId);
-        if (Validate(_group, stateMachine.Config) is var error and not ErrorCode.None)
+        var group = stateMachine.FindClassic(request.GroupId);
+        if (Validate(group) is var error and not ErrorCode.None)
         {
             Response = CreateRejection(error);
             return;
         }
 
-        var member = _group!.Find(request.MemberId)!;
-        if (_group.PendingSync.Remove(member.Id) && _group.PendingSync.Count == 0)
+        var member = group!.Find(request.MemberId)!;
+        if (group.Round is not SyncRound { State: ClassicState.CompletingRebalance } round)
         {
-            _group.SyncTimer?.Cancel();
-        }
-
-        if (_group.State == ClassicState.Stable)
-        {
-            Response = CreateAssignedResponse(_group, member);
+            (group.Round as SyncRound)?.StopExpecting(member);
+            Response = CreateAssignedResponse(group, member);
             return;
         }
 
-        var before = member.AwaitingSync;
-        member.AwaitingSync = this;
-
-        // The client has stopped waiting for the previous request.
-        before?.Respond(before.CreateRejection(ErrorCode.RebalanceInProgress));
-        if (_group.LeaderId == member.Id)
+        round.Hold(member, this);
+        if (member.Id == group.LeaderId)
         {
-            // The leader gets its response with the other members, after the commit.
-            _assignments = GetRequestedAssignments();
-            decision.Add(RecordedGroup.CreateRecord(_group, other => _assignments.GetValueOrDefault(other.Id) ?? []));
+            _proposal = new Proposal(group, round, member, GetRequestedAssignments());
+            decision.Add(RecordedGroup.CreateRecord(group, _proposal.GetAssignment));
         }
         else
         {
@@ -90,37 +78,20 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     /// <inheritdoc/>
     protected override SyncGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error);
 
-    /// <inheritdoc/>
-    protected override SyncGroupResponse? CreateResponseAfterCommit()
+    /// <summary>
+    /// Distributes the leader's assignment. A request that was superseded, or whose round has ended, already has its response, so the
+    /// outcome of its write reaches neither this method nor <see cref="OnWriteFailed"/>.
+    /// </summary>
+    protected override SyncGroupResponse CreateResponseAfterCommit()
     {
-        // The generation is still current, because anything that ends it before the commit also completes this operation.
-        var group = _group!;
-        Check.That(group.State == ClassicState.CompletingRebalance && group.Generation == request.GenerationId);
-        var leader = group.Find(request.MemberId)!;
-        leader.AwaitingSync = null;
-        MemberSessions.Renew(_coordinator!, group, leader);
-        group.MoveTo(ClassicState.Stable, _coordinator!.Loop.NowWallMs);
-        Assignments.Distribute(group, _coordinator, _assignments!);
-        return CreateAssignedResponse(group, leader);
+        _proposal!.Round.Distribute(_proposal.GetAssignment);
+        return CreateAssignedResponse(_proposal.Group, _proposal.Leader);
     }
 
     /// <inheritdoc/>
-    protected override void OnWriteFailed(ErrorCode error)
-    {
-        if (_group?.Find(request.MemberId) is not { } member || member.AwaitingSync != this)
-        {
-            return;
-        }
+    protected override void OnWriteFailed(ErrorCode error) => _proposal?.Round.OnWriteFailed(error);
 
-        member.AwaitingSync = null;
-        if (_assignments is not null && _coordinator!.IsActive)
-        {
-            Assignments.Withdraw(_group, _coordinator, CoordinatorErrors.FromLogError(error));
-            _coordinator.Submit(new StartRebalanceOperation(_group, request.GenerationId));
-        }
-    }
-
-    private ErrorCode Validate(ClassicGroup? group, GroupConfig config)
+    private ErrorCode Validate(ClassicGroup? group)
     {
         if (group is null)
         {
@@ -161,5 +132,11 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         }
 
         return assignments;
+    }
+
+    /// <summary>A leader's assignment that is not committed yet.</summary>
+    private sealed record Proposal(ClassicGroup Group, SyncRound Round, ClassicMember Leader, Dictionary<string, byte[]> Assignments)
+    {
+        public byte[] GetAssignment(ClassicMember member) => Assignments.GetValueOrDefault(member.Id, []);
     }
 }

@@ -12,17 +12,14 @@ internal sealed class CompleteDowngradeOperation(string groupId) : InternalGroup
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (stateMachine.FindClassic(groupId) is not { State: ClassicState.Stable, IsConverted: true } group)
+        if (stateMachine.FindClassic(groupId) is not { IsConverted: true } group)
         {
             return;
         }
 
-        foreach (var member in group.Members)
-        {
-            MemberSessions.Start(stateMachine, group, member, member.SessionTimeoutMs);
-        }
-
-        Rebalance.Prepare(group, new GroupContext(stateMachine, decision, nowMs));
+        // A request may have started the rebalance already, but the other members still need sessions.
+        group.StartSessions(stateMachine);
+        JoinRound.Require(group, stateMachine);
     }
 }
 

@@ -64,7 +64,7 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
                 var error = Validate(group, isSimple);
                 if (error == ErrorCode.None && group.Find(request.MemberId) is { } member)
                 {
-                    MemberSessions.Renew(coordinator, group, member);
+                    group.GetSession(member, coordinator).Renew();
                 }
 
                 return error;

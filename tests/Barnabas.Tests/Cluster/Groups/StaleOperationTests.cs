@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Members;
@@ -16,27 +17,39 @@ public sealed class StaleOperationTests
     public void Session_expiry_of_a_departed_member_is_ignored()
     {
         var (a, b) = _fixture.CreateTwoMemberGroup();
-        var group = Group();
-        var departed = group.Find(b)!;
+        var expiry = Group().Find(b)!.Session!.Deadline.CreateExpiry();
         _fixture.Leave("g", (b, null));
         Assert.Equal(3, _fixture.Join(Request("g", a)).Result.GenerationId);
         Assert.Equal(ErrorCode.None, _fixture.Sync(Assign("g", a, 3, (a, "A"))).Result.ErrorCode);
-        _fixture.Submit(new ExpireMemberOperation(group, departed));
+        _fixture.Submit(expiry);
+        Assert.Equal("Stable", _fixture.Describe("g").GroupState);
+    }
+
+    [Fact]
+    public void Session_expiry_is_ignored_after_a_heartbeat()
+    {
+        var (a, _) = _fixture.CreateStableGroup("g");
+        var expiry = Group().Find(a)!.Session!.Deadline.CreateExpiry();
+        _fixture.Heartbeat("g", a, 1);
+        _fixture.Submit(expiry);
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
     }
 
     [Fact]
     public void Sync_timeout_applies_only_to_unsynced_members_of_its_generation()
     {
-        var (a, b) = _fixture.CreateTwoMemberGroup(syncs: false);
-        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 1));
+        var a = StartFirstGeneration();
+        var first = CreateRoundExpiry();
+        var b = AddFollower(a);
+        var (second, third) = (CreateRoundExpiry(), CreateRoundExpiry());
+        _fixture.Submit(first);
         Assert.Equal("CompletingRebalance", _fixture.Describe("g").GroupState);
         _fixture.Sync(Assign("g", a, 2, (a, "A"), (b, "B")));
         _fixture.Sync(Assign("g", b, 2));
-        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 2));
+        _fixture.Submit(second);
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
         _fixture.Join(Request("g"), version: 3);
-        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 2));
+        _fixture.Submit(third);
         Assert.Equal(("PreparingRebalance", 3), (_fixture.Describe("g").GroupState, Group().Members.Count));
     }
 
@@ -44,27 +57,44 @@ public sealed class StaleOperationTests
     public void Sync_timeout_is_ignored_during_a_new_rebalance()
     {
         _fixture.CreateTwoMemberGroup(syncs: false);
+        var expiry = CreateRoundExpiry();
         _fixture.Join(Request("g"), version: 3);
-        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 2));
+        _fixture.Submit(expiry);
         Assert.Equal(("PreparingRebalance", 3), (_fixture.Describe("g").GroupState, Group().Members.Count));
     }
 
     [Fact]
     public void Rejoin_trigger_is_ignored_if_stale_or_already_rebalancing()
     {
-        _fixture.CreateTwoMemberGroup();
-        _fixture.Submit(new StartRebalanceOperation(Group(), generation: 1));
+        var a = StartFirstGeneration();
+        _fixture.AutoCommit = false;
+        var first = WriteAssignment(a, 1);
+        AddFollower(a);
+        _fixture.Run(() => first.Finish(ErrorCode.NotEnoughReplicas));
+        Assert.Equal(ClassicState.CompletingRebalance, Group().State);
+        WriteAssignment(a, 2);
+        _fixture.Commit();
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
+        Group().Members.ToList().ForEach(member => _fixture.Join(Request("g", member.Id)));
+        var second = WriteAssignment(a, 3);
         _fixture.Join(Request("g"), version: 3);
-        _fixture.Submit(new StartRebalanceOperation(Group(), generation: 2));
+        var dueUs = Group().Round!.Deadline.DueUs;
+        _fixture.Advance(1);
+        _fixture.Run(() => second.Finish(ErrorCode.NotEnoughReplicas));
+        _fixture.Commit();
+        Assert.Equal(dueUs, Group().Round!.Deadline.DueUs);
         Assert.Equal("PreparingRebalance", _fixture.Describe("g").GroupState);
     }
 
     [Fact]
     public void Join_timeout_is_ignored_in_a_stable_group()
     {
-        _fixture.CreateTwoMemberGroup();
-        _fixture.Submit(new JoinTimeoutOperation(Group()));
+        var (a, _) = _fixture.CreateStableGroup("g");
+        _fixture.Join(Request("g"), version: 3);
+        var expiry = CreateRoundExpiry();
+        _fixture.Join(Request("g", a));
+        _fixture.Sync(Assign("g", a, 2));
+        _fixture.Submit(expiry);
         Assert.Equal(("Stable", 2), (_fixture.Describe("g").GroupState, Group().Generation));
     }
 
@@ -174,4 +204,28 @@ public sealed class StaleOperationTests
     private int Timers => _fixture.Loop.Timers.Count;
 
     private ClassicGroup Group() => _fixture.Coordinator.FindClassic("g")!;
+
+    private InternalGroupOperation CreateRoundExpiry() => Group().Round!.Deadline.CreateExpiry();
+
+    private string StartFirstGeneration()
+    {
+        var joined = _fixture.Join(Request("g"), version: 3);
+        _fixture.Advance(1);
+        return joined.Result.MemberId;
+    }
+
+    private string AddFollower(string leader)
+    {
+        var joined = _fixture.Join(Request("g"), version: 3);
+        _fixture.Join(Request("g", leader));
+        return joined.Result.MemberId;
+    }
+
+    private SyncGroupOperation WriteAssignment(string leader, int generation)
+    {
+        var operation = new SyncGroupOperation(Assign("g", leader, generation), new GroupCaller("cl", "/127.0.0.1", 3), _ => { });
+        _fixture.Submit(operation);
+        Assert.False(operation.IsFinished);
+        return operation;
+    }
 }
