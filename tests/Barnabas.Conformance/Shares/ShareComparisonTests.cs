@@ -7,7 +7,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Shares;
 
 /// <summary>
-/// Compares the responses of Barnabas and Kafka 4.4 to the APIs of share, streams and classic groups, and then has each program
+/// Compares the responses of Barnabas and Kafka 4.4 to the APIs of consumer, share, streams and classic groups, and then has each program
 /// continue with the other's stored state.
 /// </summary>
 public sealed class ShareComparisonTests
@@ -20,11 +20,15 @@ public sealed class ShareComparisonTests
         ["group.consumer.assignment.interval.ms"] = "0",
         ["group.share.assignment.interval.ms"] = "0",
         ["group.streams.assignment.interval.ms"] = "0",
+        ["group.consumer.max.assignment.interval.ms"] = "3600000",
+        ["group.streams.max.assignment.interval.ms"] = "3600000",
         ["group.streams.initial.rebalance.delay.ms"] = "0",
 
         // No lock or session may expire on a slow machine.
         ["group.share.record.lock.duration.ms"] = "3600000",
         ["group.share.max.record.lock.duration.ms"] = "3600000",
+        ["group.consumer.session.timeout.ms"] = "3600000",
+        ["group.consumer.max.session.timeout.ms"] = "3600000",
         ["group.share.session.timeout.ms"] = "3600000",
         ["group.share.max.session.timeout.ms"] = "3600000",
         ["group.streams.session.timeout.ms"] = "3600000",
@@ -58,6 +62,8 @@ public sealed class ShareComparisonTests
             script.RunFirstPart();
             new ShareGroupScript(broker.Port, connection, transcript).RunFirstPart();
             new StreamsGroupScript(broker.Port, connection, transcript).RunFirstPart();
+            new ConsumerGroupScript(connection, transcript).Run();
+            new TopologyScript(connection, transcript).Run();
             new ClassicGroupScript(broker.Port, transcript).RunFirstPart();
             broker.Kill();
         }

@@ -66,7 +66,11 @@ internal sealed class ShareGroupScript(int port, WireClient connection, Transcri
         Record("epoch that is too old", Heartbeat("a", 1));
         Record("second member leaves", Heartbeat("b", -1));
         Record("smaller subscription", Heartbeat("a", epoch, [Topic]));
-        Record("rejoin", Heartbeat("a", 0, [Topic]));
+        epoch = Record("rejoin", Heartbeat("a", 0, [Topic])).MemberEpoch;
+        var rack = new ShareGroupHeartbeatRequest { GroupId = Group, MemberId = "a", MemberEpoch = epoch, RackId = "r" };
+        Record("rack", connection.Call<ShareGroupHeartbeatResponse>(rack, 1));
+        Record("repeated topic", Heartbeat("a", epoch, [Topic, Topic]));
+        Record("the rack stays", Describe(Group));
     }
 
     private void OtherProtocols()

@@ -30,6 +30,9 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         Assignment();
         CommitsOfAConsumerGroup();
         StaticMember();
+        ChangedFields("dynamic-fields", null);
+        ChangedFields("static-fields", "i");
+        Statuses();
         ReturnToClassic();
         _group = "staying";
         Join("join of the member that stays", "a");
@@ -201,6 +204,42 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         transcript.Record("absent static member", DescribeMembers(), 1);
         Join("static member returns", "b", instance);
         Beat("the replaced member is fenced", "a", epoch, instance);
+    }
+
+    private void ChangedFields(string group, string? instanceId)
+    {
+        _group = group;
+        Change instance = request => request.InstanceId = instanceId;
+        var epoch = Join($"{group}: join", "a", instance).MemberEpoch;
+        (string, Change)[] cases =
+        [
+            ("rebalance timeout", request => request.RebalanceTimeoutMs = 3_000_000),
+            ("rack", request => request.RackId = "r"),
+            ("tags", request => request.ClientTags = []),
+            ("endpoint", request => request.UserEndpoint = new() { Host = "a", Port = 2 }),
+            ("process", request => request.ProcessId = "q"),
+            ("offsets", request => request.TaskOffsets = [new() { SubtopologyId = "1", Offset = 5 }]),
+            ("end offsets", request => request.TaskEndOffsets = [new() { SubtopologyId = "1", Offset = 9 }]),
+        ];
+        foreach (var (field, change) in cases)
+        {
+            epoch = Beat($"{group}: {field}", "a", epoch, instance + change).MemberEpoch;
+        }
+
+        transcript.Record(group, DescribeMembers(), 1);
+        Beat($"{group}: partition out of range", "a", epoch, instance + Owning("0") + (each => each.ActiveTasks![0].Partitions = [1]));
+        Join($"{group}: rejoin without an endpoint", "a", instance);
+    }
+
+    private void Statuses()
+    {
+        _group = "statuses";
+        Configure(connection, _group, ("streams.assignment.interval.ms", "3600000"));
+        var epoch = Join("topology epoch 1", "a", request => request.Topology!.Epoch = 1).MemberEpoch;
+        Join("stale topology within the assignment interval", "b", request => First(request).SourceTopics = ["wide"]);
+        Beat("the target is unchanged", "a", epoch);
+        Join("same topology with a higher epoch", "c", request => request.Topology!.Epoch = 2);
+        transcript.Record("group that awaits its assignment", DescribeMembers(), 1);
     }
 
     private void ReturnToClassic()
