@@ -46,6 +46,10 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         Record("created topic", "a", Polling.Retry(() => Send(poll), response => response.Assignment is null));
         Join("join without topics", "b", Subscribing());
         Beat("assignor that is the default", "a", request => request.ServerAssignor = "uniform");
+        Beat("assignor that changes the group's choice", "a", request => request.ServerAssignor = "range");
+        Beat("assignor that the group already uses", "b", request => request.ServerAssignor = "range");
+        Join("assignor of a minority", "c", Subscribing() + (request => request.ServerAssignor = "uniform"));
+        Beat("assignor of a new majority", "b", request => request.ServerAssignor = "uniform");
     }
 
     private void Handover()

@@ -70,6 +70,14 @@ internal sealed class ConsumerGroup(string id) : HeartbeatGroup<ConsumerMember, 
     }
 
     /// <inheritdoc/>
+    public override GroupRecord CreateTargetRecord(string memberId, ImmutableArray<TopicIdPartition> target) =>
+        MemberRecords.CreateTargetRecord(Id, memberId, target);
+
+    /// <inheritdoc/>
+    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) =>
+        new ConsumerTargetEpochRecord(Id, new() { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs });
+
+    /// <inheritdoc/>
     public override void RemoveMember(string memberId, in GroupContext turn) => MemberRemoval.Remove(this, [Find(memberId)!], turn);
 
     /// <inheritdoc/>

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Classic;
+using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
@@ -50,32 +51,44 @@ public sealed class ConsumerHeartbeatOperation(
         }
 
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
-        if (group.CheckCapacity(memberId, turn.Coordinator.Config) is { } full)
-        {
-            return CreateRejection(full);
-        }
-
         var found = new MemberIdentity(memberId, request.InstanceId, request.MemberEpoch).Find(group, OwnsOnlyAssigned);
-        if (found.Error is { } error)
+        var member = found.Member ?? new ConsumerMember(memberId);
+        var error = group.CheckCapacity(memberId, turn.Coordinator.Config) ?? found.Error
+            ?? (request.SubscribedTopicRegex is { } regex ? PatternUse.Validate(group, member, member with { Pattern = regex }) : null);
+        if (error is not null)
         {
             turn.Decision.Truncate(0);
             return CreateRejection(error);
         }
 
-        found = found with
+        // The members of an upgraded group get their sessions only now, because a rejection cancels the upgrade.
+        if (turn.Coordinator.Find(group.Id) != group)
         {
-            Member = found.ReplacedId is null
-                ? found.Member ?? new ConsumerMember(memberId)
-                : MemberRemoval.Replace(group, found.Member!, memberId, turn),
-        };
-        var heartbeat = new MemberHeartbeat(group, found, request, caller);
-        if (heartbeat.Decide(turn) is { } heartbeatError)
-        {
-            turn.Decision.Truncate(0);
-            return CreateRejection(heartbeatError);
+            group.OnLoaded(turn.Coordinator);
         }
 
-        return heartbeat.CreateResponse(turn.Coordinator);
+        found = found with { Member = found.ReplacedId is null ? member : MemberRemoval.Replace(group, member, memberId, turn) };
+        return CreateResponse(member, new ConsumerHeartbeat(group, request, caller, turn.Coordinator.Image).Apply(found, null, turn));
+    }
+
+    private ConsumerGroupHeartbeatResponse CreateResponse(ConsumerMember before, GroupDraft<ConsumerMember, TopicIdPartition> draft)
+    {
+        // A client sends all fields after an error or a timeout, when it may have missed an assignment.
+        var hasAllFields = request is { RebalanceTimeoutMs: not MemberFields.UnchangedTimeout, TopicPartitions: not null }
+            and not { SubscribedTopicNames: null, SubscribedTopicRegex: null };
+        var isKnown = request.MemberEpoch != 0 && !hasAllFields && PartitionLists.SamePartitions(before.Assigned, draft.Sender.Assigned);
+        return new ConsumerGroupHeartbeatResponse
+        {
+            MemberId = draft.Sender.Id,
+            MemberEpoch = draft.Sender.Epoch,
+            HeartbeatIntervalMs = draft.Settings.HeartbeatIntervalMs,
+            Assignment = isKnown ? null : new()
+            {
+                TopicPartitions = PartitionLists.ByTopic(
+                    draft.Sender.Assigned, held => held.Partition,
+                    (id, list) => new ConsumerGroupHeartbeatResponse.TopicPartitions { TopicId = id, Partitions = list }),
+            },
+        };
     }
 
     private ConsumerGroupHeartbeatResponse Leave(in GroupContext turn)

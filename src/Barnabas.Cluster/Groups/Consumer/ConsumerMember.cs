@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Barnabas.Cluster.Groups.Members;
+using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>A consumer group member. Immutable.</summary>
-internal sealed record ConsumerMember(string Id) : GroupMember(Id)
+internal sealed record ConsumerMember(string Id) : GroupMember(Id), IRecordedMember<ConsumerMember>
 {
     /// <summary>The subscribed topic names, distinct and in ordinal order.</summary>
     public ImmutableArray<string> Topics { get; init; } = [];
@@ -36,6 +37,10 @@ internal sealed record ConsumerMember(string Id) : GroupMember(Id)
     /// <summary>Whether both members have the same current assignment record.</summary>
     public bool HasSameAssignmentAs(ConsumerMember other) =>
         HasSameProgressAs(other) && Assigned.SequenceEqual(other.Assigned) && Revoking.SequenceEqual(other.Revoking);
+
+    public GroupRecord CreateMetadataRecord(string groupId) => MemberRecords.CreateMetadataRecord(groupId, this);
+
+    public GroupRecord CreateAssignmentRecord(string groupId) => MemberRecords.CreateAssignmentRecord(groupId, this);
 
     /// <summary>Returns the member with a new epoch and assignment.</summary>
     public ConsumerMember MoveTo(

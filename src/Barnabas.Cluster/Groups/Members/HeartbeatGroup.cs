@@ -138,6 +138,31 @@ internal abstract class HeartbeatGroup<TMember, TUnit>(string id) : HeartbeatGro
         return members;
     }
 
+    /// <summary>Adds a record for each target that is new or changed, and one for the target epoch.</summary>
+    /// <param name="members">The members after this decision.</param>
+    /// <param name="targets">Their targets, in the same order.</param>
+    /// <param name="getPrevious">Returns a member's previous target.</param>
+    /// <param name="epoch">The group epoch of the targets.</param>
+    /// <param name="turn">Receives the records.</param>
+    public void AddTargetRecords(
+        List<TMember> members, ImmutableArray<TUnit>[] targets, Func<string, ImmutableArray<TUnit>?> getPrevious, int epoch,
+        in GroupContext turn)
+    {
+        foreach (var (member, target) in members.Zip(targets))
+        {
+            if (getPrevious(member.Id) is not { } previous || !previous.SequenceEqual(target))
+            {
+                turn.Decision.Add(CreateTargetRecord(member.Id, target));
+            }
+        }
+
+        turn.Decision.Add(CreateTargetEpochRecord(epoch, turn.NowMs));
+    }
+
+    public abstract GroupRecord CreateTargetRecord(string memberId, ImmutableArray<TUnit> target);
+
+    public abstract GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs);
+
     /// <summary>Gives every member a full session timeout, and a full rebalance timeout for any pending revocation.</summary>
     public override void OnLoaded(GroupCoordinator coordinator)
     {

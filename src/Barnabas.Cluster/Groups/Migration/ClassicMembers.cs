@@ -56,22 +56,19 @@ internal static class ClassicMembers
             SubscribedTopicNames = subscription.Topics,
             TopicPartitions = ClassicProtocolCodec.GetOwnedPartitions(subscription, turn.Coordinator.Image),
         };
-        var memberHeartbeat = new MemberHeartbeat(group, found, heartbeat, caller, new ClassicMetadata
+        var classic = new ClassicMetadata
         {
             SessionTimeoutMs = request.SessionTimeoutMs,
             SupportedProtocols = request.Protocols.ConvertAll(
                 protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = protocol.Name, Metadata = protocol.Metadata }),
-        });
+        };
         turn.Coordinator.Sessions.StopExpectingJoin(group.Id, memberId);
-        if (memberHeartbeat.Decide(turn) is { } heartbeatError)
-        {
-            return CreateRejection(heartbeatError.Error, request.MemberId);
-        }
 
+        var draft = new ConsumerHeartbeat(group, heartbeat, caller, turn.Coordinator.Image).Apply(found, classic, turn);
         return new JoinGroupResponse
         {
             MemberId = memberId,
-            GenerationId = memberHeartbeat.Member.Epoch,
+            GenerationId = draft.Sender.Epoch,
             ProtocolType = ClassicProtocolCodec.ProtocolType,
             ProtocolName = request.Protocols[0].Name,
         };

@@ -33,11 +33,6 @@ internal static class Upgrade
         records.Add(new ConsumerTargetEpochRecord(
             group.Id, new ConsumerGroupTargetAssignmentMetadataValue { AssignmentEpoch = classic.Generation }));
         records.AddRange(members.Select(member => MemberRecords.CreateAssignmentRecord(group.Id, member)));
-        foreach (var member in members)
-        {
-            turn.Coordinator.Sessions.Renew(group.Id, member.Id, member.Classic!.SessionTimeoutMs);
-        }
-
         turn.Decision.Add(new GroupMetadataRecord(classic.Id, null));
         foreach (var record in records)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
@@ -83,7 +84,16 @@ internal sealed class ShareGroup(string id) : HeartbeatGroup<ShareMember, TopicI
         return value.Epoch;
     }
 
-    public MembershipRecord CreateTargetEpochRecord(int epoch, long timestampMs) => new(
+    /// <inheritdoc/>
+    public override GroupRecord CreateTargetRecord(string memberId, ImmutableArray<TopicIdPartition> target) =>
+        new MembershipRecord(MembershipRecordType.ShareTarget, Id, memberId, new ShareGroupTargetAssignmentMemberValue
+        {
+            TopicPartitions = PartitionLists.ByTopic(
+                target, (topic, list) => new ShareGroupTargetAssignmentMemberValue.TopicPartition { TopicId = topic, Partitions = list }),
+        });
+
+    /// <inheritdoc/>
+    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) => new MembershipRecord(
         MembershipRecordType.ShareTargetEpoch, Id, null,
         new ShareGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs });
 

@@ -7,7 +7,7 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Share;
 
 /// <summary>A share group member. It never revokes partitions, because several members may read a partition. Immutable.</summary>
-internal sealed record ShareMember(string Id) : GroupMember(Id)
+internal sealed record ShareMember(string Id) : GroupMember(Id), IRecordedMember<ShareMember>
 {
     /// <summary>The subscribed topic names, distinct and in ordinal order.</summary>
     public ImmutableArray<string> Topics { get; init; } = [];
@@ -36,14 +36,14 @@ internal sealed record ShareMember(string Id) : GroupMember(Id)
         Assigned = PartitionLists.From(value.AssignedPartitions, topic => (topic.TopicId, topic.Partitions)),
     };
 
-    public MembershipRecord CreateMetadataRecord(string groupId) =>
-        new(MembershipRecordType.ShareMember, groupId, Id, new ShareGroupMemberMetadataValue
+    public GroupRecord CreateMetadataRecord(string groupId) =>
+        new MembershipRecord(MembershipRecordType.ShareMember, groupId, Id, new ShareGroupMemberMetadataValue
         {
             RackId = RackId, ClientId = ClientId, ClientHost = ClientHost, SubscribedTopicNames = [.. Topics],
         });
 
-    public MembershipRecord CreateAssignmentRecord(string groupId) =>
-        new(MembershipRecordType.ShareCurrent, groupId, Id, new ShareGroupCurrentMemberAssignmentValue
+    public GroupRecord CreateAssignmentRecord(string groupId) =>
+        new MembershipRecord(MembershipRecordType.ShareCurrent, groupId, Id, new ShareGroupCurrentMemberAssignmentValue
         {
             MemberEpoch = Epoch,
             PreviousMemberEpoch = PreviousEpoch,

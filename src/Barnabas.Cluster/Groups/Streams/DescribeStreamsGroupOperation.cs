@@ -43,7 +43,7 @@ public sealed class DescribeStreamsGroupOperation(string groupId, Action<Describ
     // The internal topics of a ready topology are described with their derived partition counts.
     private static Described.Topology Describe(StreamsGroup group, StreamsTopology topology, MetadataImage image)
     {
-        var isReady = group.GetLayout(image).IsReady;
+        var isReady = group.GetPlan(image).IsReady;
         return new Described.Topology
         {
             Epoch = topology.Epoch,

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
@@ -17,7 +18,7 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
     public const string TypeName = "streams";
 
     private readonly Dictionary<TaskId, List<(StreamsMember Member, TaskRole Role)>> _holders = [];
-    private TopologyLayout? _layout;
+    private TopologyPlan? _plan;
 
     /// <summary>The topology, or null before the first member has joined.</summary>
     public StreamsTopology? Topology { get; private set; }
@@ -59,15 +60,15 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
     }
 
     /// <summary>Resolves the stored topology, which must exist. The result is cached until the topics change.</summary>
-    public TopologyLayout GetLayout(MetadataImage image)
+    public TopologyPlan GetPlan(MetadataImage image)
     {
-        if (_layout is null || !Watch.IsUnchanged(image))
+        if (_plan is null || !Watch.IsUnchanged(image))
         {
-            _layout = TopologyLayout.Resolve(Topology!, image);
+            _plan = TopologyPlanner.Plan(Topology!, image);
             Watch.MarkChecked(image);
         }
 
-        return _layout;
+        return _plan;
     }
 
     /// <summary>
@@ -150,7 +151,12 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
         return Epoch + 1;
     }
 
-    public MembershipRecord CreateTargetEpochRecord(int epoch, long timestampMs) => new(
+    /// <inheritdoc/>
+    public override GroupRecord CreateTargetRecord(string memberId, ImmutableArray<StreamsTask> target) =>
+        TaskAssignment.CreateTargetRecord(Id, memberId, target);
+
+    /// <inheritdoc/>
+    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) => new MembershipRecord(
         MembershipRecordType.StreamsTargetEpoch, Id, null,
         new StreamsGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs });
 
@@ -194,7 +200,7 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
                 (TargetEpoch, TargetTimestampMs) = (target.AssignmentEpoch, target.AssignmentTimestamp);
                 break;
             case StreamsGroupTopologyValue topology:
-                (Topology, _layout) = (new StreamsTopology(topology), null);
+                (Topology, _plan) = (new StreamsTopology(topology), null);
                 break;
             case StreamsGroupMemberMetadataValue member:
                 Put((Find(memberId) ?? new StreamsMember(memberId)).With(member));

@@ -22,6 +22,7 @@ public sealed class StreamsHeartbeatOperation(
     : GroupRequest<StreamsHeartbeatResult>(reply)
 {
     private GroupError? _error;
+    private StreamsHeartbeat? _accepted;
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config) => (_error = TopologyChecks.Validate(request))?.Error ?? ErrorCode.None;
@@ -40,8 +41,7 @@ public sealed class StreamsHeartbeatOperation(
         }
         else
         {
-            var heartbeat = new StreamsMemberHeartbeat(group, request, caller, stateMachine);
-            Response = heartbeat.Validate() is { } error ? CreateRejection(error) : heartbeat.Decide(turn);
+            Response = HandleHeartbeat(group, turn);
         }
 
         if (Response.Response.ErrorCode != ErrorCode.None)
@@ -53,6 +53,12 @@ public sealed class StreamsHeartbeatOperation(
     /// <inheritdoc/>
     protected override StreamsHeartbeatResult CreateErrorResponse(ErrorCode error) =>
         CreateRejection(_error?.Error == error ? _error : new GroupError(error, null));
+
+    /// <inheritdoc/>
+    protected override void OnCommitted() => _accepted?.OnWriteEnded();
+
+    /// <inheritdoc/>
+    protected override void OnWriteFailed(ErrorCode error) => _accepted?.OnWriteEnded();
 
     private static StreamsHeartbeatResult CreateRejection(GroupError error) =>
         new(new StreamsGroupHeartbeatResponse { ErrorCode = error.Encodable.Error, ErrorMessage = error.Encodable.Message }, []);
@@ -72,6 +78,19 @@ public sealed class StreamsHeartbeatOperation(
             default:
                 return null;
         }
+    }
+
+    private StreamsHeartbeatResult HandleHeartbeat(StreamsGroup group, in GroupContext turn)
+    {
+        var image = turn.Coordinator.Image;
+        var (admission, error) = StreamsAdmission.Validate(group, request, turn.Coordinator.Config, image);
+        if (admission is null)
+        {
+            return CreateRejection(error!);
+        }
+
+        _accepted = new StreamsHeartbeat(turn.Coordinator, group, request, caller, admission, image);
+        return new StreamsHeartbeatResult(_accepted.Apply(turn), admission.Plan.TopicsToCreate);
     }
 
     private StreamsHeartbeatResult Leave(StreamsGroup group, in GroupContext turn)

@@ -8,7 +8,7 @@ namespace Barnabas.Cluster.Groups.Streams;
 using StoredTasks = StreamsGroupCurrentMemberAssignmentValue.TaskIds;
 
 /// <summary>A streams group member: one stream thread of a Kafka Streams process. Immutable.</summary>
-internal sealed record StreamsMember(string Id) : GroupMember(Id)
+internal sealed record StreamsMember(string Id) : GroupMember(Id), IRecordedMember<StreamsMember>
 {
     // The records of streams groups number the states from 1.
     private const int StoredStateOffset = 1;
@@ -72,8 +72,8 @@ internal sealed record StreamsMember(string Id) : GroupMember(Id)
             value.ActiveTasksPendingRevocation, value.StandbyTasksPendingRevocation, value.WarmupTasksPendingRevocation, value.MemberEpoch),
     };
 
-    public MembershipRecord CreateMetadataRecord(string groupId) =>
-        new(MembershipRecordType.StreamsMember, groupId, Id, new StreamsGroupMemberMetadataValue
+    public GroupRecord CreateMetadataRecord(string groupId) =>
+        new MembershipRecord(MembershipRecordType.StreamsMember, groupId, Id, new StreamsGroupMemberMetadataValue
         {
             InstanceId = InstanceId,
             RackId = RackId,
@@ -86,8 +86,8 @@ internal sealed record StreamsMember(string Id) : GroupMember(Id)
             ClientTags = [.. Tags.Select(tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value })],
         });
 
-    public MembershipRecord CreateAssignmentRecord(string groupId) =>
-        new(MembershipRecordType.StreamsCurrent, groupId, Id, new StreamsGroupCurrentMemberAssignmentValue
+    public GroupRecord CreateAssignmentRecord(string groupId) =>
+        new MembershipRecord(MembershipRecordType.StreamsCurrent, groupId, Id, new StreamsGroupCurrentMemberAssignmentValue
         {
             MemberEpoch = Epoch,
             PreviousMemberEpoch = PreviousEpoch,

@@ -1,3 +1,5 @@
+using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Groups.Streams;
 
 /// <summary>The status codes of a StreamsGroupHeartbeat response.</summary>
@@ -19,7 +21,18 @@ public sealed record StreamsStatus(StreamsStatusCode Code, string Detail)
 {
     private const int MaxNamed = 5;
 
+    // A detail may repeat client input, and must fit in a protocol string.
+    private const int MaxDetailLength = 8_000;
+
     /// <summary>Names the first few items, and counts the others.</summary>
     public static string Summarize(IReadOnlyCollection<string> items) =>
         string.Join(", ", items.Take(MaxNamed)) + (items.Count > MaxNamed ? $" and {items.Count - MaxNamed} more" : "");
+
+    internal StreamsGroupHeartbeatResponse.StatusData ToResponse() => new()
+    {
+        StatusCode = (sbyte)Code,
+        StatusDetail = Detail.Length <= MaxDetailLength
+            ? Detail
+            : Detail[..(char.IsLowSurrogate(Detail[MaxDetailLength]) ? MaxDetailLength - 1 : MaxDetailLength)],
+    };
 }

@@ -1,17 +1,18 @@
 using System.Collections.Immutable;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Groups.Streams.Placement;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Streams;
 
-/// <summary>Computes a streams group's target assignment and writes its records. Immutable; valid for one decision.</summary>
+/// <summary>Computes a streams group's target assignment. Immutable; valid for one decision.</summary>
 /// <param name="Group">The group as replayed.</param>
 /// <param name="Topology">The topology after this decision.</param>
-/// <param name="Layout">The resolved topology. Unless it is ready, no member gets a task.</param>
+/// <param name="Plan">The resolved topology. Unless it is ready, no member gets a task.</param>
 /// <param name="StandbyReplicas">The number of standby tasks for each stateful task.</param>
-internal sealed record TaskAssignment(StreamsGroup Group, StreamsTopology Topology, TopologyLayout Layout, int StandbyReplicas)
+internal sealed record TaskAssignment(StreamsGroup Group, StreamsTopology Topology, TopologyPlan Plan, int StandbyReplicas)
 {
     public static MembershipRecord CreateTargetRecord(string groupId, string memberId, ImmutableArray<StreamsTask> tasks)
     {
@@ -24,34 +25,19 @@ internal sealed record TaskAssignment(StreamsGroup Group, StreamsTopology Topolo
             role, (id, partitions) => new StreamsGroupTargetAssignmentMemberValue.TaskIds { SubtopologyId = id, Partitions = partitions });
     }
 
-    /// <summary>Adds a record for each member whose target changes and one for the assignment epoch. Returns the targets.</summary>
+    /// <summary>Returns each member's sorted tasks, in member order.</summary>
     /// <param name="members">The members after this decision.</param>
     /// <param name="getTarget">Returns a member's previous target.</param>
-    /// <param name="epoch">The group epoch of the new assignment.</param>
-    /// <param name="turn">Receives the records.</param>
-    public ImmutableArray<StreamsTask>[] Compute(
-        List<StreamsMember> members, Func<string, ImmutableArray<StreamsTask>?> getTarget, int epoch, in GroupContext turn)
+    public ImmutableArray<StreamsTask>[] Compute(List<StreamsMember> members, Func<string, ImmutableArray<StreamsTask>?> getTarget)
     {
-        var subtopologies = Topology.Subtopologies.Select(
-            each => (each.SubtopologyId, Layout.TaskCounts.GetValueOrDefault(each.SubtopologyId), each.StateChangelogTopics.Count > 0));
-        var targets = StickyAssignor.Assign(
-            members.ConvertAll(member => Describe(member, getTarget(member.Id) ?? [])), [.. subtopologies], StandbyReplicas);
-        foreach (var (member, target) in members.Zip(targets))
-        {
-            if (getTarget(member.Id) is not { } before || !before.SequenceEqual(target))
-            {
-                turn.Decision.Add(CreateTargetRecord(Group.Id, member.Id, target));
-            }
-        }
+        var candidates = members.ConvertAll(each => new TaskCandidate(each.ProcessId, getTarget(each.Id) ?? [], GetOffsets(each.Id)));
+        var subtopologies = Topology.Subtopologies.Select(each => new SubtopologyTasks(
+            each.SubtopologyId, Plan.TaskCounts.GetValueOrDefault(each.SubtopologyId), each.StateChangelogTopics.Count > 0));
+        return TaskAssignor.Assign(candidates, [.. subtopologies], StandbyReplicas);
 
-        turn.Decision.Add(Group.CreateTargetEpochRecord(epoch, turn.NowMs));
-        return targets;
+        IEnumerable<(TaskId, long)> GetOffsets(string memberId) => (Group.Offsets.GetValueOrDefault(memberId)?.Offsets ?? [])
+            .Select(each => (new TaskId(each.SubtopologyId, each.Partition), each.Offset));
     }
-
-    private TaskCandidate Describe(StreamsMember member, ImmutableArray<StreamsTask> target) => new(
-        member.ProcessId, target,
-        (Group.Offsets.GetValueOrDefault(member.Id)?.Offsets ?? []).Select(
-            each => (new TaskId(each.SubtopologyId, each.Partition), each.Offset)));
 }
 
 /// <summary>
@@ -98,8 +84,10 @@ internal sealed class InitialDelays(GroupCoordinator coordinator)
             {
                 var image = stateMachine.Image;
                 var settings = StreamsSettings.From(image, stateMachine.Config.Streams, groupId);
-                new TaskAssignment(group, topology, group.GetLayout(image), settings.StandbyReplicas)
-                    .Compute([.. group.Members], group.GetTarget, group.Epoch, new GroupContext(stateMachine, decision, nowMs));
+                var members = group.Members.ToList();
+                var targets = new TaskAssignment(group, topology, group.GetPlan(image), settings.StandbyReplicas)
+                    .Compute(members, group.GetTarget);
+                group.AddTargetRecords(members, targets, group.GetTarget, group.Epoch, new GroupContext(stateMachine, decision, nowMs));
             }
         }
     }

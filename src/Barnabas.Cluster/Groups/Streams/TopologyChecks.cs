@@ -8,7 +8,7 @@ namespace Barnabas.Cluster.Groups.Streams;
 /// <summary>Validates a StreamsGroupHeartbeat request and its topology without the coordinator's state. Stateless.</summary>
 public static class TopologyChecks
 {
-    /// <summary>The maximum number of subtopologies. Deriving the partition counts can take quadratic time.</summary>
+    /// <summary>The maximum number of subtopologies, which bounds the work on the coordinator's loop.</summary>
     private const int MaxSubtopologies = 2_000;
 
     /// <summary>Returns the distinct names of all topics in a request's topology.</summary>
