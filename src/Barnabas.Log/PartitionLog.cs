@@ -30,7 +30,7 @@ public sealed class PartitionLog
     private LogView _view;
     private long _logStart, _logEnd, _writtenEnd, _highWatermark; // _logEnd includes staged batches; views do not.
     private LogGeneration _generation = new();
-    private bool _hasFailedWrite, _hasFailedPermanently;
+    private bool _hasFailedWrite, _hasFailedPermanently, _hasStaleProducers;
 
     // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
     private long _durableEntriesStart = long.MaxValue, _journalSyncedEnd;
@@ -539,13 +539,19 @@ public sealed class PartitionLog
 
     /// <summary>
     /// Recovers from a write that ran out of disk space by truncating to the last successful write. The log is usable again, unless
-    /// it has failed permanently. Blocks.
+    /// it has failed permanently. Blocks, and may be repeated after a <see cref="ResourceExhaustedException"/>.
     /// </summary>
     public void Rewind()
     {
         Check.That(!HasStaged && !View.IsClosed);
         _hasFailedWrite = false;
         TruncateTo(_writtenEnd);
+        if (_hasStaleProducers)
+        {
+            // An earlier attempt has truncated only the files. A retry of a removed batch would be acknowledged as a duplicate.
+            RunOrFail(ReloadProducers);
+            RefreshView();
+        }
     }
 
     /// <summary>
@@ -649,7 +655,9 @@ public sealed class PartitionLog
     private void ReloadProducers()
     {
         var before = _producers.Transactions;
+        _hasStaleProducers = true; // Remains set if the load throws.
         _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd, _promotedEnd);
+        _hasStaleProducers = false;
         _producers.Transactions.KeepCompleted(before, _logEnd);
         _hasSourceProducers = _logEnd <= _promotedEnd;
     }

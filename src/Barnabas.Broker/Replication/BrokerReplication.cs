@@ -74,7 +74,7 @@ internal sealed class BrokerReplication
             return;
         }
 
-        _handOver = new ShutdownReplicationWait(_loop);
+        _handOver = new ShutdownReplicationWait(_loop, _dependencies.Logs.Replicas.Table);
         _handOver.Begin(replicated, isCaughtUp =>
         {
             if (!isCaughtUp)

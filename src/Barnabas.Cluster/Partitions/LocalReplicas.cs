@@ -286,7 +286,8 @@ public sealed class LocalReplicas
     {
         try
         {
-            if (directory.IsOnline && Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
+            // A shutdown closes the logs on other threads, and leaves a failed log to the next startup's recovery.
+            if (!_isStopping && directory.IsOnline && Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
             {
                 replica.Log.Rewind();
                 Replace(replica, replica.Log, directory);
