@@ -167,7 +167,12 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
     internal ClassicGroup? FindClassic(string groupId) => Find(groupId) as ClassicGroup;
 
     /// <summary>Adds a group, replacing any group with the same ID. Call only during replay.</summary>
-    internal void Put(Group group) => _groups[group.Id] = group;
+    internal void Put(Group group)
+    {
+        // An empty classic group that has no record is replaced without a tombstone.
+        FindClassic(group.Id)?.Reserved.Clear();
+        _groups[group.Id] = group;
+    }
 
     /// <summary>Removes a group and returns it, or null if it does not exist. Call only during replay.</summary>
     internal Group? Remove(string groupId) => _groups.Remove(groupId, out var group) ? group : null;

@@ -103,9 +103,9 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
     {
         // The group that this request created may have changed since, so the join is decided from the beginning.
         _resubmitTo?.SubmitLater(new JoinGroupOperation(_request, _caller, _reply));
-        if (_writtenRestart is { } restart && restart.OnCommitted() is var error and not ErrorCode.None)
+        if (_writtenRestart is { } restart)
         {
-            Response = CreateRejection(error, restart.NewId);
+            Response = restart.OnCommitted(_caller.Version) ?? CreateRejection(ErrorCode.FencedInstanceId, restart.NewId);
         }
     }
 
@@ -229,7 +229,6 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
         {
             _writtenRestart = restart;
             restart.Write(turn);
-            Response = JoinResponses.CreateForRestart(group, member, restart.PreviousId, _caller.Version);
         }
         else
         {

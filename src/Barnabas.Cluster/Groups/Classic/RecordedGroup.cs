@@ -43,7 +43,9 @@ internal static class RecordedGroup
     public static ClassicGroup Restore(string groupId, GroupMetadataValue value)
     {
         var group = new ClassicGroup(groupId) { Recorded = value };
-        foreach (var recorded in value.Members)
+
+        // A member that is listed twice would leave a protocol vote behind when it departs.
+        foreach (var recorded in value.Members.DistinctBy(member => member.MemberId))
         {
             var protocol = new JoinGroupRequest.JoinGroupRequestProtocol { Name = value.Protocol ?? "", Metadata = recorded.Subscription };
             group.Add(

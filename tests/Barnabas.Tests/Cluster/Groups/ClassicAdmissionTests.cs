@@ -1,7 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
+using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Migration;
+using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.StateMachines;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
@@ -158,6 +160,53 @@ public sealed class ClassicAdmissionTests
         Fail(restart);
         _fixture.Join(Request("g", instance: "i", protocols: ("rr", [])));
         Assert.Equal("rr", newcomer.Result.ProtocolName);
+    }
+
+    // After an error, the client would join without an ID again, and could find the group full or fence a later process.
+    [Fact]
+    public void Restart_that_an_upgrade_overtakes_succeeds()
+    {
+        CreateStaticMember();
+        _fixture.AutoCommit = false;
+        var restart = _fixture.Join(Request("g", instance: "i"));
+        _fixture.Submit(new ConsumerHeartbeatOperation(
+            new() { GroupId = "g", MemberId = "m", RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicNames = ["t"] },
+            new GroupCaller("cl", "/127.0.0.1", 1), _ => { }));
+        _fixture.Commit();
+        Assert.Equal(("consumer", ErrorCode.None), (_fixture.List().Single().GroupType, restart.Result.ErrorCode));
+        Assert.Equal(ErrorCode.None, _fixture.Sync(Assign("g", restart.Result.MemberId, restart.Result.GenerationId)).Result.ErrorCode);
+    }
+
+    [Fact]
+    public void Restart_that_a_rebalance_overtakes_gets_the_new_generation()
+    {
+        var (_, reply) = StartUncommittedRestart();
+        var leader = _fixture.Join(Request("g"), version: 3);
+        _fixture.Advance(30_001);
+        _fixture.Commit();
+        Assert.Equal((2, leader.Result.MemberId, false), (reply.Result.GenerationId, reply.Result.Leader, reply.Result.SkipAssignment));
+    }
+
+    [Fact]
+    public void Reserved_id_leaves_no_timer_when_a_group_without_a_record_is_replaced()
+    {
+        _fixture.CommitOffset("g", "t", 0, 1);
+        _fixture.Join(Request("g"));
+        _fixture.JoinConsumerGroup("g", "m", "t");
+        _fixture.Unload(ErrorCode.NotLeaderOrFollower);
+        Assert.Equal(0, _fixture.Loop.Timers.Count);
+    }
+
+    [Fact]
+    public void Member_that_a_record_lists_twice_counts_once()
+    {
+        CreateStaticMember();
+        _fixture.Unload(ErrorCode.NotLeaderOrFollower);
+        var members = ((GroupMetadataRecord)_fixture.Log.Records[^1]).Value!.Members;
+        members.Add(members[0]);
+        _fixture.Load();
+        _fixture.Advance(10_001);
+        Assert.Equal(3, _fixture.CreateStableGroup("g").Generation);
     }
 
     private void CreateStaticMember() => _fixture.CreateStableGroup("g", Request("g", instance: "i"));
