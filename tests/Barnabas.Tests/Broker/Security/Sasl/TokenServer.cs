@@ -2,6 +2,10 @@ using System.Net;
 using System.Text;
 using System.Web;
 using Barnabas.Shared;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 
@@ -15,22 +19,24 @@ internal sealed class TokenServer : IDisposable
     /// <summary>The client assertion that the server accepts instead of the secret.</summary>
     public const string Assertion = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJub2RlIiwiZXhwIjo0MTAyNDQ0ODAwfQ.c2lnbmF0dXJl";
 
-    private readonly HttpListener _listener = new();
+    // HttpListener would look up the name of this machine, which can send a query beyond loopback.
+    private readonly WebApplication _server;
     private readonly TokenIssuer _issuer = new();
     private readonly List<string> _requests = [];
-    private readonly string _address = $"http://127.0.0.1:{Ports.Take()}/";
-    private readonly Task _serving;
+    private readonly IPEndPoint _endpoint = new(IPAddress.Loopback, Ports.Take());
 
     public TokenServer()
     {
-        _listener.Prefixes.Add(_address);
-        _listener.Start();
-        _serving = Serve();
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(_endpoint));
+        _server = builder.Build();
+        _server.Run(Serve);
+        _server.Start();
     }
 
-    public string TokenUrl => _address + "token";
+    public string TokenUrl => $"http://{_endpoint}/token";
 
-    public string JwksUrl => _address + "keys";
+    public string JwksUrl => $"http://{_endpoint}/keys";
 
     /// <summary>Whether the server responds with HTTP 503.</summary>
     public bool IsUnavailable { get; set; }
@@ -65,48 +71,39 @@ internal sealed class TokenServer : IDisposable
 
     public void Dispose()
     {
-        _listener.Close();
-        _serving.Wait();
+        ((IDisposable)_server).Dispose();
         _issuer.Dispose();
     }
 
-    private async Task Serve()
+    private async Task Serve(HttpContext context)
     {
-        while (true)
+        if (IsUnavailable)
         {
-            try
-            {
-                var context = await _listener.GetContextAsync();
-                var (status, body) = IsUnavailable
-                    ? (503, "away"u8.ToArray())
-                    : context.Request.Url!.AbsolutePath == "/keys" ? (200, _issuer.Keys) : IssueToken(context.Request);
-                context.Response.StatusCode = status;
-                context.Response.Close(body, willBlock: true);
-            }
-            catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException)
-            {
-                if (!_listener.IsListening)
-                {
-                    return;
-                }
-            }
+            context.Response.StatusCode = 503;
+            await context.Response.WriteAsync("away");
+            return;
         }
+
+        var (status, body) = context.Request.Path == "/keys" ? (200, _issuer.Keys) : await IssueToken(context.Request);
+        context.Response.StatusCode = status;
+        await context.Response.Body.WriteAsync(body);
     }
 
-    private (int Status, byte[] Body) IssueToken(HttpListenerRequest request)
+    private async Task<(int Status, byte[] Body)> IssueToken(HttpRequest request)
     {
-        using var reader = new StreamReader(request.InputStream);
-        var form = reader.ReadToEnd();
-        var credentials = request.Headers["Authorization"] is { } header
+        using var reader = new StreamReader(request.Body);
+        var form = await reader.ReadToEndAsync();
+        string? header = request.Headers.Authorization;
+        var credentials = header is not null
             ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..]))
             : ":";
         lock (_requests)
         {
-            _requests.Add($"{request.HttpMethod} {request.ContentType} {credentials} {form}");
+            _requests.Add($"{request.Method} {request.ContentType} {credentials} {form}");
         }
 
         var (colon, fields) = (credentials.IndexOf(':'), HttpUtility.ParseQueryString(form));
-        var (client, isKnown) = request.Headers["Authorization"] is null ? (fields["client_id"], fields["client_assertion"] == Assertion)
+        var (client, isKnown) = header is null ? (fields["client_id"], fields["client_assertion"] == Assertion)
             : (credentials[..colon], credentials[(colon + 1)..] == Secret);
         if (!isKnown)
         {
