@@ -22,55 +22,27 @@ public sealed class ThreeNodesTests
 
     [ConfigKey("broker.session.timeout.ms")]
     [ConfigKey("broker.heartbeat.interval.ms")]
-    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node, Need.Kbench)]
+    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node)]
     public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         var nodes = BrokerProcess.StartQuorum(3, ConfigOverrides);
         using var tools = new KafkaTools();
         try
         {
-            foreach (var topic in (string[])["kept", "kept-js", "kept-go"])
-            {
-                tools.Run("topics", "--bootstrap-server", nodes[1].Bootstrap, "--create", "--topic", topic, "--partitions", "6",
-                    "--replication-factor", "3", "--config", "min.insync.replicas=2");
-            }
-
+            CreateTopics(tools, nodes[1], "kept", "kept-js");
             var bootstrapServers = string.Join(',', nodes.Select(node => node.Bootstrap));
             using var writer = new NumberWriter(bootstrapServers, "kept");
             using var script = ChildProcess.Start(
                 "node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), bootstrapServers, "kept-js"]);
-
-            // kbench numbers its records only in latency mode. The records have no keys.
-            using var goWriter = ChildProcess.Start(
-                Kbench.Program, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8",
-                    "-rate", "50", "-seconds", "3600"]);
-            Polling.Until(() => ReadGoRecords(nodes[0]).Count > 0);
             for (var round = 0; round < Rounds; round++)
             {
                 var before = script.Output.Length;
                 Polling.Until(() => script.HasExited || script.Output.Length > before);
-                var (victim, survivor, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * RecordsPerRound);
-                using var goReader =
-                    ChildProcess.Start(Kbench.Program, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
-                var killing = Task.Run(victim.Kill);
-                writer.Write(RecordsPerRound);
-                killing.Wait();
-                victim.Start();
-                Polling.Until(
-                    () => !tools.Run("topics", "--bootstrap-server", survivor.Bootstrap, "--describe", "--under-replicated-partitions")
-                    .Contains("kept", StringComparison.Ordinal));
-                Assert.True(goReader.WaitForExit() == 0, goReader.Errors);
-                Assert.Contains($"\"records\":{count},", goReader.Output);
+                KillDuringWrites(tools, nodes, round, writer);
             }
 
             script.CloseInput();
             Assert.True(script.WaitForExit() == 0, script.Errors);
-
-            // The Go producer is still running. Wait for one more record, and check that every earlier record arrived.
-            var sent = ReadGoRecords(nodes[0]).Max(record => record.Number) + 2;
-            AssertOnceAndInOrder(
-                sent, Polling.Retry(() => ReadGoRecords(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
-            goWriter.Signal(ChildProcess.SigKill);
 
             // The partitions, the transaction coordinator and the group coordinator are on different nodes.
             Kcat.Produce(nodes[0], "kept", CreateLines(Rounds), "-K:", "-X", "acks=all", "-X", "transactional.id=last").Succeeded();
@@ -86,6 +58,66 @@ public sealed class ThreeNodesTests
         {
             Array.ForEach(nodes, node => node.Dispose());
         }
+    }
+
+    [BrokerFact(Need.Kafka, Need.Kbench, Need.Kcat)]
+    public void Killing_each_node_loses_no_record_of_the_Go_client()
+    {
+        var nodes = BrokerProcess.StartQuorum(3, ConfigOverrides);
+        using var tools = new KafkaTools();
+        try
+        {
+            CreateTopics(tools, nodes[1], "kept", "kept-go");
+            var bootstrapServers = string.Join(',', nodes.Select(node => node.Bootstrap));
+            using var writer = new NumberWriter(bootstrapServers, "kept");
+
+            // kbench numbers its records only in latency mode. The records have no keys.
+            using var goWriter = ChildProcess.Start(
+                Kbench.Program, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8",
+                    "-rate", "50", "-seconds", "3600"]);
+            Polling.Until(() => ReadGoRecords(nodes[0]).Count > 0);
+            for (var round = 0; round < Rounds; round++)
+            {
+                var count = (round + 1) * RecordsPerRound;
+                using var goReader =
+                    ChildProcess.Start(Kbench.Program, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
+                KillDuringWrites(tools, nodes, round, writer);
+                Assert.True(goReader.WaitForExit() == 0, goReader.Errors);
+                Assert.Contains($"\"records\":{count},", goReader.Output);
+            }
+
+            // The Go producer is still running. Wait for one more record, and check that every earlier record arrived.
+            var sent = ReadGoRecords(nodes[0]).Max(record => record.Number) + 2;
+            AssertOnceAndInOrder(
+                sent, Polling.Retry(() => ReadGoRecords(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
+            goWriter.Signal(ChildProcess.SigKill);
+        }
+        finally
+        {
+            Array.ForEach(nodes, node => node.Dispose());
+        }
+    }
+
+    private static void CreateTopics(KafkaTools tools, BrokerProcess node, params string[] topics)
+    {
+        foreach (var topic in topics)
+        {
+            tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--create", "--topic", topic, "--partitions", "6",
+                "--replication-factor", "3", "--config", "min.insync.replicas=2");
+        }
+    }
+
+    private static void KillDuringWrites(KafkaTools tools, BrokerProcess[] nodes, int index, NumberWriter writer)
+    {
+        var victim = nodes[index];
+        var survivor = nodes[(index + 1) % nodes.Length];
+        var killing = Task.Run(victim.Kill);
+        writer.Write(RecordsPerRound);
+        killing.Wait();
+        victim.Start();
+        Polling.Until(
+            () => !tools.Run("topics", "--bootstrap-server", survivor.Bootstrap, "--describe", "--under-replicated-partitions")
+            .Contains("kept", StringComparison.Ordinal));
     }
 
     // The node that was killed last leads no partition. On a busy host a node may be fenced during the election, so retry until every
