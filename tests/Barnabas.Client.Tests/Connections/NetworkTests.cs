@@ -70,8 +70,8 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Client_rebootstraps_when_all_brokers_have_moved()
     {
-        var folder = Directory.CreateTempSubdirectory("barnabas-moved-");
-        var options = new EmbeddedBrokerOptions { DataDirectory = folder.FullName };
+        using var folder = new TempFolder();
+        var options = new EmbeddedBrokerOptions { DataDirectory = folder.Path };
         var before = await EmbeddedBroker.StartAsync(options);
         using var relay = new Relay(before.Port);
         await using var client = CreateClient(relay.Port);
@@ -86,8 +86,6 @@ public sealed class NetworkTests : IAsyncLifetime
             relay.Target = after.Port;
             await Describe(client, target);
         }
-
-        folder.Delete(recursive: true);
     }
 
     [Fact]

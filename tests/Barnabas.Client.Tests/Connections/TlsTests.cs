@@ -10,7 +10,7 @@ namespace Barnabas.Client.Tests.Connections;
 /// <summary>Tests the <c>ssl.*</c> keys against a broker that requires mTLS and has a certificate from an intermediate CA.</summary>
 public sealed class TlsTests : IAsyncLifetime
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("barnabas-tls-");
+    private readonly TempFolder _folder = new();
     private readonly TestCertificateAuthority _root = new("root");
     private readonly TestCertificateAuthority _intermediate;
     private readonly int _port = Ports.Take();
@@ -96,13 +96,13 @@ public sealed class TlsTests : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         await _broker.DisposeAsync();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     private string Write(string name, string text)
     {
-        File.WriteAllText(Path.Join(_folder.FullName, name), text);
-        return Path.Join(_folder.FullName, name);
+        File.WriteAllText(Path.Join(_folder.Path, name), text);
+        return Path.Join(_folder.Path, name);
     }
 
     /// <summary>Sets the client's key and certificate inline, each on one line, as in a properties file.</summary>

@@ -23,7 +23,7 @@ public partial class BuiltPage : IDisposable
         }
         """;
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("barnabas-page-");
+    private readonly TempFolder _folder = new();
     private readonly List<string> _snippets;
 
     /// <summary>Compiles a page.</summary>
@@ -45,13 +45,13 @@ public partial class BuiltPage : IDisposable
             ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
                 .Select(path => MetadataReference.CreateFromFile(path)),
             new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
-        var compiled = compilation.Emit(Path.Join(_folder.FullName, "page.dll"));
+        var compiled = compilation.Emit(Path.Join(_folder.Path, "page.dll"));
         Errors = string.Join('\n', compiled.Diagnostics.Where(found => found.Severity >= DiagnosticSeverity.Warning));
 
         // Copy the client and its dependencies.
         foreach (var library in Directory.GetFiles(AppContext.BaseDirectory, "*.dll"))
         {
-            File.Copy(library, Path.Join(_folder.FullName, Path.GetFileName(library)));
+            File.Copy(library, Path.Join(_folder.Path, Path.GetFileName(library)));
         }
     }
 
@@ -60,7 +60,7 @@ public partial class BuiltPage : IDisposable
 
     public void Dispose()
     {
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
         GC.SuppressFinalize(this);
     }
 
@@ -72,7 +72,7 @@ public partial class BuiltPage : IDisposable
         var runtime = Path.Join(AppContext.BaseDirectory, "Barnabas.Client.Tests.runtimeconfig.json");
         var start = new ProcessStartInfo("dotnet", ["exec", "--runtimeconfig", runtime, "page.dll", $"{program}", $"127.0.0.1:{port}"])
         {
-            RedirectStandardOutput = true, WorkingDirectory = _folder.FullName,
+            RedirectStandardOutput = true, WorkingDirectory = _folder.Path,
         };
         configure?.Invoke(start);
         return Programs.Start(start);

@@ -14,7 +14,7 @@ public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<Half
 {
     private const string Schedule = "orders.held", Database = "shop";
 
-    private readonly DirectoryInfo _pauses = Directory.CreateTempSubdirectory("barnabas-pauses-");
+    private readonly TempFolder _pauses = new();
     private ConcurrentQueue<string> _output = new();
     private PostgreSqlServer? _database;
     private ScheduleBroker _broker = null!;
@@ -94,7 +94,7 @@ public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<Half
         Kill();
         _database?.Dispose();
         await _broker.DisposeAsync();
-        _pauses.Delete(recursive: true);
+        _pauses.Dispose();
     }
 
     private void StartService()
@@ -110,7 +110,7 @@ public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<Half
         _service = page.Run("SaveOrderAsync", _broker.Port, start =>
         {
             (start.RedirectStandardInput, start.RedirectStandardError) = (true, true);
-            (start.Environment["ORDERS_DATABASE"], start.Environment["PAUSES"]) = (_connectionString, _pauses.FullName);
+            (start.Environment["ORDERS_DATABASE"], start.Environment["PAUSES"]) = (_connectionString, _pauses.Path);
         });
         var output = _output = new ConcurrentQueue<string>();
         _service.OutputDataReceived += (_, line) => output.Enqueue(line.Data ?? "");
@@ -127,9 +127,9 @@ public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<Half
         _service = null;
     }
 
-    private void Pause(string step) => File.WriteAllText(Path.Join(_pauses.FullName, step), "");
+    private void Pause(string step) => File.WriteAllText(Path.Join(_pauses.Path, step), "");
 
-    private void Resume(string step) => File.Delete(Path.Join(_pauses.FullName, step));
+    private void Resume(string step) => File.Delete(Path.Join(_pauses.Path, step));
 
     private void PlaceOrderUntil(string step, string item)
     {

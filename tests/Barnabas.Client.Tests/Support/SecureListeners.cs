@@ -12,9 +12,9 @@ internal sealed class SecureListeners : IDisposable
 
     private const string Modules = "org.apache.kafka.common.security.";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-certificates-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public SecureListeners() => CaFile = Certificates.WriteKeystoreAndCa(_folder);
+    public SecureListeners() => CaFile = Certificates.WriteKeystoreAndCa(_folder.Path);
 
     public int TlsPort { get; } = Ports.Take();
 
@@ -38,10 +38,10 @@ internal sealed class SecureListeners : IDisposable
             + $"unsecuredLoginStringClaim_sub=\"b\";",
         ["listener.name.sasl.oauthbearer.connections.max.reauth.ms"] = $"{SessionMs}",
         ["delegation.token.secret.key"] = "the secret of all nodes",
-        ["ssl.keystore.location"] = Path.Combine(_folder, Certificates.KeyStore),
+        ["ssl.keystore.location"] = _folder.At(Certificates.KeyStore),
         ["ssl.keystore.type"] = "PKCS12",
         ["ssl.keystore.password"] = Certificates.Password,
     };
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 }

@@ -29,31 +29,24 @@ public sealed class DocumentedProgramTests
     [Fact]
     public async Task Kafka_config_keys_apply_and_a_given_data_directory_is_kept()
     {
-        var folder = Directory.CreateTempSubdirectory("barnabas-promised-");
-        try
+        using var folder = new TempFolder();
+        using var log = new MemoryStream();
+        var options = new EmbeddedBrokerOptions { Config = new Dictionary<string, string> { ["num.partitions"] = "3" } };
+        options = options with { DataDirectory = folder.Path, OpensController = true, LogOutput = log };
+        string cluster;
+        await using (var broker = await EmbeddedBroker.StartAsync(options))
         {
-            using var log = new MemoryStream();
-            var options = new EmbeddedBrokerOptions { Config = new Dictionary<string, string> { ["num.partitions"] = "3" } };
-            options = options with { DataDirectory = folder.FullName, OpensController = true, LogOutput = log };
-            string cluster;
-            await using (var broker = await EmbeddedBroker.StartAsync(options))
+            cluster = broker.ClusterId;
+            using var client = new WireClient(broker.Port);
+            var request = new CreateTopicsRequest
             {
-                cluster = broker.ClusterId;
-                using var client = new WireClient(broker.Port);
-                var request = new CreateTopicsRequest
-                {
-                    TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = -1, ReplicationFactor = -1 }],
-                };
-                Assert.Equal(3, client.Call<CreateTopicsResponse>(request, 7).Topics[0].NumPartitions);
-            }
+                TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = -1, ReplicationFactor = -1 }],
+            };
+            Assert.Equal(3, client.Call<CreateTopicsResponse>(request, 7).Topics[0].NumPartitions);
+        }
 
-            await using var again = await EmbeddedBroker.StartAsync(options);
-            Assert.Equal((cluster, folder.FullName), (again.ClusterId, again.DataDirectory));
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        await using var again = await EmbeddedBroker.StartAsync(options);
+        Assert.Equal((cluster, folder.Path), (again.ClusterId, again.DataDirectory));
     }
 
     [Fact]

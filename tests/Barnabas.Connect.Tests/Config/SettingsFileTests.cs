@@ -1,6 +1,7 @@
 using System.Text;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Shared;
 
 namespace Barnabas.Connect.Tests.Config;
 
@@ -8,9 +9,9 @@ public sealed class SettingsFileTests : IDisposable
 {
     private const string Minimal = "name=shop\nsource=mysql://capture@localhost\ntables=shop\\\\..*\n";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-settings-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Theory]
     [InlineData("utf-8")]
@@ -18,7 +19,7 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("utf-16BE")]
     public void File_with_a_byte_order_mark_CRLF_and_trailing_spaces_has_the_defaults(string encoding)
     {
-        var path = Path.Combine(_folder, "shop.properties");
+        var path = _folder.At("shop.properties");
         File.WriteAllText(path, (Minimal + "tables.exclude=shop.订单\n").Replace("\n", "  \r\n"), Encoding.GetEncoding(encoding));
         var settings = SettingsFile.Load(path);
         Assert.Equal(
@@ -46,9 +47,9 @@ public sealed class SettingsFileTests : IDisposable
     [Fact]
     public void Ca_file_is_relative_to_the_settings_and_enables_verification_on_loopback()
     {
-        File.WriteAllText(Path.Combine(_folder, "ca.pem"), "");
+        File.WriteAllText(_folder.At("ca.pem"), "");
         var source = Load("source.tls.ca=ca.pem").Source;
-        Assert.Equal((Path.Combine(_folder, "ca.pem"), SourceTls.VerifyFull), (source.CaFile, source.Hosts[0].Tls));
+        Assert.Equal((_folder.At("ca.pem"), SourceTls.VerifyFull), (source.CaFile, source.Hosts[0].Tls));
         Assert.Contains("has no effect", Assert.Throws<ConnectException>(() => Load("source.tls.ca=ca.pem\nsource.tls=require")).Message);
     }
 
@@ -59,8 +60,8 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("x${file:secrets:db}y$", "xhunter3y$")]
     public void Placeholder_is_replaced_once(string value, string expected)
     {
-        File.WriteAllText(Path.Combine(_folder, "password"), "hunter2 \r\n");
-        File.WriteAllText(Path.Combine(_folder, "secrets"), "db=hunter3\n");
+        File.WriteAllText(_folder.At("password"), "hunter2 \r\n");
+        File.WriteAllText(_folder.At("secrets"), "db=hunter3\n");
         Assert.Equal(expected, Load($"source.password={value}").Source.Password);
     }
 
@@ -170,11 +171,11 @@ public sealed class SettingsFileTests : IDisposable
 
     [Fact]
     public void Missing_file_is_reported() => Assert.EndsWith(
-        "none does not exist", Assert.Throws<ConnectException>(() => SettingsFile.Load(Path.Combine(_folder, "none"))).Message);
+        "none does not exist", Assert.Throws<ConnectException>(() => SettingsFile.Load(_folder.At("none"))).Message);
 
     private CaptureSettings Load(string lines, string prefix = Minimal)
     {
-        var path = Path.Combine(_folder, "shop.properties");
+        var path = _folder.At("shop.properties");
         File.WriteAllText(path, prefix + lines);
         return SettingsFile.Load(path, name => name == "SECRET" ? " a${env:b} " : null);
     }

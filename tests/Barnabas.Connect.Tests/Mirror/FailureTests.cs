@@ -385,18 +385,18 @@ public sealed class FailureTests
     /// <summary>A data directory and a copy of it.</summary>
     private sealed class Backup : IDisposable
     {
-        private readonly string _root = Directory.CreateTempSubdirectory("barnabas-mirror-").FullName;
+        private readonly TempFolder _root = new();
 
-        public string Live => Path.Combine(_root, "live");
+        public string Live => _root.At("live");
 
-        public void Save() => LiveFolder.Copy(Live, Path.Combine(_root, "saved"));
+        public void Save() => LiveFolder.Copy(Live, _root.At("saved"));
 
         public void Restore()
         {
             Directory.Delete(Live, recursive: true);
-            Directory.Move(Path.Combine(_root, "saved"), Live);
+            Directory.Move(_root.At("saved"), Live);
         }
 
-        public void Dispose() => Directory.Delete(_root, recursive: true);
+        public void Dispose() => _root.Dispose();
     }
 }

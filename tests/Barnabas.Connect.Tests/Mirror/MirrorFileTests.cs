@@ -8,9 +8,9 @@ public sealed class MirrorFileTests : IDisposable
 {
     private const string Minimal = "name=dr\nsource.bootstrap.servers=127.0.0.1:1\ntarget.bootstrap.servers=127.0.0.1:2\n";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-mirror-file-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Theory]
     [InlineData("utf-8", "\n")]
@@ -27,7 +27,7 @@ public sealed class MirrorFileTests : IDisposable
     [Fact]
     public void Each_cluster_has_separate_credentials()
     {
-        File.WriteAllText(Path.Combine(_folder, "east.password"), "sesame\r\n");
+        File.WriteAllText(_folder.At("east.password"), "sesame\r\n");
         var settings = Load(Minimal + """
             topics=a
             source.security.protocol=SASL_PLAINTEXT
@@ -67,7 +67,7 @@ public sealed class MirrorFileTests : IDisposable
 
     private MirrorSettings Load(string text, Encoding? encoding = null)
     {
-        var path = Path.Combine(_folder, "dr.properties");
+        var path = _folder.At("dr.properties");
         File.WriteAllText(path, text, encoding ?? Encoding.ASCII);
         return MirrorFile.Load(path, _ => null);
     }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Barnabas.Broker.Config;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 using Microsoft.Diagnostics.NETCore.Client;
 
@@ -12,15 +13,15 @@ namespace Barnabas.Tests.App;
 public sealed class EventPipeTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-eventpipe-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Fact]
     [Trait("Category", "Slow")]
     public async Task Meters_are_readable_over_EventPipe()
     {
-        using var process = ProgramTests.Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));
+        using var process = ProgramTests.Start("start", "--listen", "127.0.0.1:0", "--data", _folder.At("d"));
         var line = await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout);
         while (JsonDocument.Parse(line!).RootElement.GetProperty("message").GetString() != "ready")
         {

@@ -12,7 +12,7 @@ namespace Barnabas.Tests.App;
 /// <summary>Tests the effect of network configuration keys on clients.</summary>
 public sealed class NetworkKeyTests : IAsyncLifetime
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-keys-").FullName;
+    private readonly TempFolder _folder = new();
     private StartedBroker? _broker;
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
@@ -24,7 +24,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
             await _broker.StopAsync();
         }
 
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
         var config = ConfigLoader.Load(new ConfigInputs
         {
             Listen = settings.Any(setting => setting.StartsWith("listeners=", StringComparison.Ordinal)) ? null : "127.0.0.1:0",
-            Data = _folder,
+            Data = _folder.Path,
             Flags = settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
         });
         return _broker = BrokerStarter.Start(config, OperatorLog.None);

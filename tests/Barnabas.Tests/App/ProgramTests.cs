@@ -10,9 +10,9 @@ namespace Barnabas.Tests.App;
 public sealed class ProgramTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-app-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Fact]
     public async Task Version_and_help_are_printed()
@@ -41,7 +41,7 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public async Task Configuration_error_is_one_line_with_exit_code_1()
     {
-        var file = Path.Combine(_folder, "server.properties");
+        var file = _folder.At("server.properties");
         File.WriteAllText(file, "\nlog.retension.ms=5");
         var (code, output, errors) = await Run("start", file, "--strict");
         Assert.Equal((1, ""), (code, output));
@@ -52,7 +52,7 @@ public sealed class ProgramTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task CLUSTER_ID_applies_only_to_a_new_cluster()
     {
-        var data = Path.Combine(_folder, "d");
+        var data = _folder.At("d");
         string[] arguments = ["start", "--listen", "0", "--data", data, "--config", "foo.bar=1"];
         foreach (var (id, warnings) in new[] { ("MkU3OEVBNTcwNTJENDM2Qk", 1), ("MkU3OEVBNTcwNTJENDM2Qk", 1), ("another", 2) })
         {
@@ -73,7 +73,7 @@ public sealed class ProgramTests : IDisposable
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
-        string[] arguments = ["start", "--listen", taken.LocalEndpoint.ToString()!, "--data", Path.Combine(_folder, "d")];
+        string[] arguments = ["start", "--listen", taken.LocalEndpoint.ToString()!, "--data", _folder.At("d")];
         var (code, _, errors) = await Run(arguments);
         Assert.Equal(1, code);
         Assert.Contains("the port is in use; stop the process that uses the port", errors);
@@ -84,7 +84,7 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public async Task Broker_logs_ready_as_json_accepts_connections_and_stops_on_SIGTERM()
     {
-        using var process = Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));
+        using var process = Start("start", "--listen", "127.0.0.1:0", "--data", _folder.At("d"));
         var address = await WaitUntilReady(process);
         using (var client = new TcpClient())
         {
@@ -104,7 +104,7 @@ public sealed class ProgramTests : IDisposable
     public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string transport, bool waitsInEpoll)
     {
         using var process = Start(
-            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config",
+            "start", "--listen", "127.0.0.1:0", "--data", _folder.At("d"), "--config",
             $"barnabas.network.transport={transport}");
         var address = await WaitUntilReady(process);
         using var client = new TcpClient();
@@ -128,7 +128,7 @@ public sealed class ProgramTests : IDisposable
         var clock = Stopwatch.StartNew();
         using var process = Launch("/bin/sh", [
             "-c", $"sleep {BeforeMs / 1000}; exec \"$0\" \"$@\"",
-            Program, "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d")]);
+            Program, "start", "--listen", "127.0.0.1:0", "--data", _folder.At("d")]);
         var readyMs = (await ReadReadyLine(process)).GetProperty("readyMs").GetInt64();
         Assert.InRange(readyMs, 0, clock.ElapsedMilliseconds - BeforeMs + 20); // The kernel counts in steps of 10 ms.
         process.Kill();

@@ -14,7 +14,7 @@ public sealed class ResourceLimitTests : IDisposable
 {
     private const int MaxOpenFiles = 250;
     private static readonly TimeSpan Timeout = Polling.Limit;
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-scarce-").FullName;
+    private readonly TempFolder _folder = new();
 
     private readonly List<Process> _processes = [];
     private string _startup = ""; // The last process's log up to its ready line.
@@ -32,7 +32,7 @@ public sealed class ResourceLimitTests : IDisposable
             process.Dispose();
         }
 
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
     [PeerFact(Need.Linux)]
@@ -104,7 +104,7 @@ public sealed class ResourceLimitTests : IDisposable
                 var (code, output, errors) = await Terminate(process);
                 Assert.Equal((0, ""), (code, errors));
                 Assert.Equal(run == 1, (_startup + output).Contains("logs in the background", StringComparison.Ordinal));
-                Assert.True(File.Exists(Path.Combine(_folder, "d", ".kafka_cleanshutdown")));
+                Assert.True(File.Exists(Path.Combine(_folder.Path, "d", ".kafka_cleanshutdown")));
             }
         }
     }
@@ -205,7 +205,7 @@ public sealed class ResourceLimitTests : IDisposable
             "/bin/sh",
             [
                 "-c", $"{limit}; exec \"$0\" \"$@\"", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data",
-                Path.Combine(_folder, "d"),
+                _folder.At("d"),
             ])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,

@@ -28,7 +28,7 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
         "barnabas.console.listener.name=sasl_plaintext", "connection.failed.authentication.delay.ms=0",
     ];
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-console-").FullName;
+    private readonly TempFolder _folder = new();
     private BrokerNode _node = null!;
 
     public string Brokers => _node.ClientAddresses[0].ToString();
@@ -39,7 +39,7 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
 
     public ConcurrentQueue<Exception> Errors { get; } = [];
 
-    public string DataFolder => _folder;
+    public string DataFolder => _folder.Path;
 
     internal ConsoleServer Server { get; private set; } = null!;
 
@@ -62,7 +62,7 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
         await Server.DisposeAsync();
         await Admin.DisposeAsync();
         await _node.DisposeAsync();
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
         Assert.True(Errors.IsEmpty, string.Join('\n', Errors));
     }
 
@@ -104,7 +104,7 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
         ];
         var config = ConfigLoader.Load(new ConfigInputs
         {
-            Data = _folder,
+            Data = _folder.Path,
             Flags = [.. defaults.Concat(settings).Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
         });
         var bound = NodeConsole.Bind(config, OperatorLog.None)!;

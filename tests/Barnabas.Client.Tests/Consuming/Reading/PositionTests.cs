@@ -246,37 +246,30 @@ public sealed class PositionTests(BrokersFixture brokers)
     [InlineData(false, "not valid Lz4")]
     public async Task Corrupt_batch_reports_its_offset_and_can_be_skipped(bool checksCrcs, string reason)
     {
-        var folder = Directory.CreateTempSubdirectory("barnabas-damaged-");
-        try
+        using var folder = new TempFolder();
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = folder.Path });
+        BrokersFixture.CreateTopic(broker.Port, "t");
+        WrittenRecords.Write(broker.Port, "t", 0, "a");
+        using (var log = File.Open(
+            Path.Join(folder.Path, "t-0", "00000000000000000000.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
         {
-            await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = folder.FullName });
-            BrokersFixture.CreateTopic(broker.Port, "t");
-            WrittenRecords.Write(broker.Port, "t", 0, "a");
-            using (var log = File.Open(
-                Path.Join(folder.FullName, "t-0", "00000000000000000000.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
-            {
-                var frame = log.Length + RecordBatchHeader.HeaderBytes;
-                WrittenRecords.Write(broker.Port, "t", 0, new BatchOptions { Compression = CompressionType.Lz4 }, ["b", "c"]);
-                log.Seek(frame, SeekOrigin.Begin);
-                log.Write(new byte[4]);
-            }
+            var frame = log.Length + RecordBatchHeader.HeaderBytes;
+            WrittenRecords.Write(broker.Port, "t", 0, new BatchOptions { Compression = CompressionType.Lz4 }, ["b", "c"]);
+            log.Seek(frame, SeekOrigin.Begin);
+            log.Write(new byte[4]);
+        }
 
-            WrittenRecords.Write(broker.Port, "t", 0, "d");
-            var topicPartition = new TopicPartition("t", 0);
-            await using var consumer = new Consumer<string, string>(
-                new(BrokersFixture.CreateSettings(broker.Port)),
-                new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
-            consumer.Assign(topicPartition);
-            var error = await Assert.ThrowsAsync<RecordException>(() => Reader.Take(consumer, 2));
-            Assert.Equal((topicPartition, 1, 3), (error.Partition, error.Offset, error.NextOffset));
-            Assert.Contains(reason, error.Message);
-            consumer.Seek(topicPartition, error.NextOffset);
-            Assert.Equal(["d"], await Reader.Take(consumer, 1));
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        WrittenRecords.Write(broker.Port, "t", 0, "d");
+        var topicPartition = new TopicPartition("t", 0);
+        await using var consumer = new Consumer<string, string>(
+            new(BrokersFixture.CreateSettings(broker.Port)),
+            new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
+        consumer.Assign(topicPartition);
+        var error = await Assert.ThrowsAsync<RecordException>(() => Reader.Take(consumer, 2));
+        Assert.Equal((topicPartition, 1, 3), (error.Partition, error.Offset, error.NextOffset));
+        Assert.Contains(reason, error.Message);
+        consumer.Seek(topicPartition, error.NextOffset);
+        Assert.Equal(["d"], await Reader.Take(consumer, 1));
     }
 
     [Theory, OnBarnabas, OnKafka]

@@ -12,10 +12,10 @@ namespace Barnabas.Tests.App.LocalCluster;
 public sealed class LocalClusterStarterTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-nodes-").FullName;
+    private readonly TempFolder _folder = new();
     private readonly List<Process> _supervisors = [];
 
-    private string Data => Path.Combine(_folder, "data");
+    private string Data => _folder.At("data");
 
     public void Dispose()
     {
@@ -27,7 +27,7 @@ public sealed class LocalClusterStarterTests : IDisposable
             supervisor.Dispose();
         }
 
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
     [PeerFact(Need.Linux)]

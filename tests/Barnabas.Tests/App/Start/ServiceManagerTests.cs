@@ -9,14 +9,14 @@ namespace Barnabas.Tests.App.Start;
 public sealed class ServiceManagerTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-service-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [PeerTheory(Need.Linux), InlineData("socket"), InlineData("abstract")]
     public async Task Service_manager_is_notified_of_ready_and_stopping(string kind)
     {
-        var path = Path.Combine(_folder, "notify");
+        var path = _folder.At("notify");
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         manager.Bind(new UnixDomainSocketEndPoint(kind == "abstract" ? $"\0{path}" : path));
         using var program = Start(kind == "abstract" ? $"@{path}" : path);
@@ -30,7 +30,7 @@ public sealed class ServiceManagerTests : IDisposable
     [PeerFact(Need.Linux)]
     public async Task Broker_runs_when_the_notify_socket_is_missing()
     {
-        using var program = Start(Path.Combine(_folder, "nobody"));
+        using var program = Start(_folder.At("nobody"));
         string line;
         do
         {
@@ -45,7 +45,7 @@ public sealed class ServiceManagerTests : IDisposable
     private Process Start(string address)
     {
         var program = ProgramTests.Program;
-        var info = new ProcessStartInfo(program, ["start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "data")])
+        var info = new ProcessStartInfo(program, ["start", "--listen", "127.0.0.1:0", "--data", _folder.At("data")])
         {
             RedirectStandardOutput = true,
             Environment = { ["NOTIFY_SOCKET"] = address },

@@ -14,11 +14,11 @@ public sealed class StopSignalTests : IDisposable
     /// that.
     /// </summary>
     private static readonly string[] DefaultSignalCommand = ["env", "--default-signal", ProgramTests.Program];
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-signals-").FullName;
+    private readonly TempFolder _folder = new();
 
-    private string Data => Path.Combine(_folder, "data");
+    private string Data => _folder.At("data");
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [PeerTheory(Need.Linux), InlineData("TERM"), InlineData("INT"), InlineData("HUP"), InlineData("STOP HUP TERM CONT")]
     [Trait("Category", "Slow")]
@@ -62,7 +62,7 @@ public sealed class StopSignalTests : IDisposable
     private async Task AssertPid1ExitsAsync(string signal, int code)
     {
         // The configuration file is a pipe that is never written, so startup blocks.
-        var pipe = Path.Combine(_folder, $"{signal}.properties");
+        var pipe = _folder.At($"{signal}.properties");
         using (var mkfifo = Run("mkfifo", pipe))
         {
             await mkfifo.WaitForExitAsync().WaitAsync(Timeout);
@@ -90,20 +90,20 @@ public sealed class StopSignalTests : IDisposable
     public async Task Launcher_loses_no_signal_before_the_broker_installs_its_handlers()
     {
         // Sets up the launcher with the executable under test, and with older sources so that it does not rebuild.
-        File.Copy(Checkout.At("barnabas"), Path.Combine(_folder, "barnabas"));
-        Directory.CreateDirectory(Path.Combine(_folder, "src"));
-        Directory.CreateDirectory(Path.Combine(_folder, "artifacts"));
-        Directory.CreateSymbolicLink(Path.Combine(_folder, "artifacts", "barnabas"), Path.GetDirectoryName(ProgramTests.Program)!);
+        File.Copy(Checkout.At("barnabas"), _folder.At("barnabas"));
+        Directory.CreateDirectory(_folder.At("src"));
+        Directory.CreateDirectory(_folder.At("artifacts"));
+        Directory.CreateSymbolicLink(Path.Combine(_folder.Path, "artifacts", "barnabas"), Path.GetDirectoryName(ProgramTests.Program)!);
         foreach (var source in new[] { "global.json", "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
         {
-            File.WriteAllText(Path.Combine(_folder, source), "");
-            File.SetLastWriteTimeUtc(Path.Combine(_folder, source), DateTime.UnixEpoch);
+            File.WriteAllText(_folder.At(source), "");
+            File.SetLastWriteTimeUtc(_folder.At(source), DateTime.UnixEpoch);
         }
 
         for (var delayMs = 0; delayMs < 200; delayMs += 20)
         {
             using var container = Run(
-                "unshare", "--pid", "--fork", "--kill-child", "env", "BARNABAS_BUILD=managed", Path.Combine(_folder, "barnabas"),
+                "unshare", "--pid", "--fork", "--kill-child", "env", "BARNABAS_BUILD=managed", _folder.At("barnabas"),
                 "start", "--listen", "127.0.0.1:0", "--data", Data);
             try
             {

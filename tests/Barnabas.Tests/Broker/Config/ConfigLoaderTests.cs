@@ -6,9 +6,9 @@ namespace Barnabas.Tests.Broker.Config;
 
 public sealed class ConfigLoaderTests : IDisposable
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-config-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Theory]
     [InlineData("admin", null, "SASL_PLAINTEXT://127.0.0.1:9092")]
@@ -137,7 +137,8 @@ public sealed class ConfigLoaderTests : IDisposable
     public void Overridden_values_are_not_validated()
     {
         var file = Write("num.partitions=x\nlog.dirs=/a,");
-        var config = ConfigLoader.Load(new ConfigInputs { File = file, Environment = Pairs("KAFKA_NUM_PARTITIONS=2"), Data = _folder });
+        var config = ConfigLoader.Load(
+            new ConfigInputs { File = file, Environment = Pairs("KAFKA_NUM_PARTITIONS=2"), Data = _folder.Path });
         Assert.Equal(2, config.Logs.Partitions);
     }
 
@@ -215,8 +216,8 @@ public sealed class ConfigLoaderTests : IDisposable
     [Fact]
     public void Data_flag_overrides_log_dirs()
     {
-        var config = ConfigLoader.Load(new ConfigInputs { File = Write("log.dirs=/a,/b"), Data = Path.Combine(_folder, "d") });
-        Assert.Equal([Path.Combine(_folder, "d")], config.LogDirs);
+        var config = ConfigLoader.Load(new ConfigInputs { File = Write("log.dirs=/a,/b"), Data = _folder.At("d") });
+        Assert.Equal([_folder.At("d")], config.LogDirs);
     }
 
     [Fact]
@@ -236,7 +237,7 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("log.dirs=C:\\data\\kafka", "log.dirs: C:datakafka: a properties file drops single backslashes; write C:/data")]
     public void Directory_with_quotes_or_shell_syntax_is_rejected(string text, string problem) =>
         Assert.StartsWith(
-            $"{Path.Combine(_folder, "server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
+            $"{_folder.At("server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
 
     [Fact]
     public void Missing_file_is_reported() =>
@@ -291,7 +292,7 @@ public sealed class ConfigLoaderTests : IDisposable
 
     private string Write(string text)
     {
-        var file = Path.Combine(_folder, "server.properties");
+        var file = _folder.At("server.properties");
         File.WriteAllText(file, text);
         return file;
     }

@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Broker.Config;
 public sealed class ConfigProvidersTests : IDisposable
 {
     private const string Package = "org.apache.kafka.common.config.provider.";
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-providers-").FullName;
+    private readonly TempFolder _folder = new();
 
     public ConfigProvidersTests()
     {
@@ -18,7 +18,7 @@ public sealed class ConfigProvidersTests : IDisposable
         Write("other/o.properties", "k=v\n");
     }
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Fact]
     [ConfigKey("config.providers")]
@@ -31,8 +31,8 @@ public sealed class ConfigProvidersTests : IDisposable
             // Kafka uses an unresolved placeholder literally, for example as a directory name. Barnabas rejects it.
             expected = expected.Contains("${", StringComparison.Ordinal) ? "refused" : expected;
             var actual =
-                Resolve(setup, value.Replace("@", _folder, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
-            actual = actual.Replace(_folder, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+                Resolve(setup, value.Replace("@", _folder.Path, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
+            actual = actual.Replace(_folder.Path, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
             if (actual != expected)
             {
                 mismatches.Add($"{setup}: {value}: {actual}, not {expected}");
@@ -59,9 +59,9 @@ public sealed class ConfigProvidersTests : IDisposable
         var settings = Providers("all");
         settings["config.providers"] += ",plug";
         settings["config.providers.plug.class"] = "com.example.Vault";
-        settings["broker.rack"] = value.Replace("@", _folder, StringComparison.Ordinal);
+        settings["broker.rack"] = value.Replace("@", _folder.Path, StringComparison.Ordinal);
         var message = Assert.Throws<StartupException>(() => Load(settings)).Message;
-        Assert.Contains(expected.Replace("@", _folder, StringComparison.Ordinal), message);
+        Assert.Contains(expected.Replace("@", _folder.Path, StringComparison.Ordinal), message);
         Assert.DoesNotContain('\n', message);
     }
 
@@ -79,7 +79,7 @@ public sealed class ConfigProvidersTests : IDisposable
     {
         Write("subway/o.properties", "k=v\n");
         var settings = Providers("allowed-several");
-        settings["broker.rack"] = $"${{file:{_folder}/subway/o.properties:k}}";
+        settings["broker.rack"] = $"${{file:{_folder.Path}/subway/o.properties:k}}";
         Assert.Contains("param.allowed.paths does not allow it", Assert.Throws<StartupException>(() => Load(settings)).Message);
     }
 
@@ -96,7 +96,7 @@ public sealed class ConfigProvidersTests : IDisposable
     public void Secret_in_the_wrong_key_is_not_printed(string key)
     {
         var settings = Providers("all");
-        settings[key] = $"${{file:{_folder}/secrets.properties:number}}";
+        settings[key] = $"${{file:{_folder.Path}/secrets.properties:number}}";
         var message = Assert.Throws<StartupException>(() => Load(settings)).Message;
         Assert.Contains(key, message);
         Assert.DoesNotContain("s3cret", message, StringComparison.OrdinalIgnoreCase);
@@ -116,7 +116,7 @@ public sealed class ConfigProvidersTests : IDisposable
     [Fact]
     public void Providers_from_the_file_resolve_placeholders_in_flags()
     {
-        var file = Path.Combine(_folder, "server.properties");
+        var file = _folder.At("server.properties");
         File.WriteAllLines(file, Providers("all").Select(pair => $"{pair.Key}={pair.Value}"));
         var config = ConfigLoader.Load(new ConfigInputs
         {
@@ -181,7 +181,7 @@ public sealed class ConfigProvidersTests : IDisposable
             "allowed-all" => [""], _ => [] };
         if (paths.Length > 0)
         {
-            var allowed = string.Join(',', paths.Select(path => Path.TrimEndingDirectorySeparator(Path.Combine(_folder, path))));
+            var allowed = string.Join(',', paths.Select(path => Path.TrimEndingDirectorySeparator(_folder.At(path))));
             all["config.providers.file.param.allowed.paths"] = allowed;
             all["config.providers.directory.param.allowed.paths"] = allowed;
         }
@@ -191,7 +191,7 @@ public sealed class ConfigProvidersTests : IDisposable
 
     private void Write(string name, string text)
     {
-        var path = Path.Combine(_folder, name);
+        var path = _folder.At(name);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         File.WriteAllText(path, text);
     }

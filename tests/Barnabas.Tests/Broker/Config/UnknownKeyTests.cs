@@ -1,14 +1,15 @@
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;
 
 /// <summary>Tests the handling of unknown keys in files, flags and the environment.</summary>
 public sealed class UnknownKeyTests : IDisposable
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-unknown-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Theory]
     [InlineData("log.retension.ms=5", "unknown key 'log.retension.ms' has no effect; did you mean 'log.retention.ms'?")]
@@ -136,7 +137,7 @@ public sealed class UnknownKeyTests : IDisposable
 
     private string Write(string text)
     {
-        var file = Path.Combine(_folder, "server.properties");
+        var file = _folder.At("server.properties");
         File.WriteAllText(file, text);
         return file;
     }

@@ -49,7 +49,7 @@ public sealed class ElectionRequestTests : IDisposable
 
         """;
 
-    private readonly string _root = Directory.CreateTempSubdirectory("election-").FullName;
+    private readonly TempFolder _root = new();
     private TestClient _client = null!;
     private string _cluster = "";
     private int _epoch;
@@ -57,7 +57,7 @@ public sealed class ElectionRequestTests : IDisposable
     public void Dispose()
     {
         _client?.Dispose();
-        Directory.Delete(_root, recursive: true);
+        _root.Dispose();
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class ElectionRequestTests : IDisposable
     public void Kafka_returns_the_same_responses()
     {
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
-        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        var properties = KafkaServerProcess.WriteProperties(_root.Path, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, port);
         Assert.Equal(Expected, SendAll(controllerPort, isKafka: true));

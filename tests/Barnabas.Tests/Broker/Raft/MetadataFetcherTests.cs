@@ -8,10 +8,10 @@ namespace Barnabas.Tests.Broker.Raft;
 /// <summary>Tests an observer of another node's controller.</summary>
 public sealed class MetadataFetcherTests : IDisposable
 {
-    private readonly string _root = Directory.CreateTempSubdirectory("observer-").FullName;
+    private readonly TempFolder _root = new();
     private readonly int _port = Ports.Take();
 
-    public void Dispose() => Directory.Delete(_root, recursive: true);
+    public void Dispose() => _root.Dispose();
 
     [Fact]
     public async Task Observer_matches_the_leader_across_restarts_of_either()
@@ -20,13 +20,13 @@ public sealed class MetadataFetcherTests : IDisposable
         await using (var leader = await Start())
         {
             cluster = leader.ClusterId;
-            using var observer = new Observer(Path.Join(_root, "observer"), cluster, Ports.Take(), _port);
+            using var observer = new Observer(Path.Join(_root.Path, "observer"), cluster, Ports.Take(), _port);
             await observer.CatchUp();
             Assert.True(observer.Image.IsActive(1));
             await observer.Stop();
         }
 
-        using var restarted = new Observer(Path.Join(_root, "observer"), cluster, _port);
+        using var restarted = new Observer(Path.Join(_root.Path, "observer"), cluster, _port);
         await using (var leader = await Start())
         {
             await restarted.CatchUp();
@@ -35,19 +35,19 @@ public sealed class MetadataFetcherTests : IDisposable
             await restarted.Stop();
         }
 
-        Assert.Equal(Observer.ReadLog(Path.Join(_root, "leader"))[..restarted.Log.Length], restarted.Log);
+        Assert.Equal(Observer.ReadLog(Path.Join(_root.Path, "leader"))[..restarted.Log.Length], restarted.Log);
     }
 
     [Fact]
     public async Task Empty_observer_starts_from_a_snapshot()
     {
         await using var leader = await Start(("metadata.log.max.record.bytes.between.snapshots", "1"));
-        var metadata = Path.Join(_root, "leader", "__cluster_metadata-0");
+        var metadata = Path.Join(_root.Path, "leader", "__cluster_metadata-0");
         Polling.Until(() => Directory.GetFiles(metadata, "*.checkpoint").Length > 1);
-        using var observer = new Observer(Path.Join(_root, "observer"), leader.ClusterId, _port);
+        using var observer = new Observer(Path.Join(_root.Path, "observer"), leader.ClusterId, _port);
         await observer.CatchUp();
         Polling.Until(() => observer.Image.IsActive(1));
-        Assert.NotEmpty(Directory.GetFiles(Path.Join(_root, "observer", "__cluster_metadata-0"), "*.checkpoint"));
+        Assert.NotEmpty(Directory.GetFiles(Path.Join(_root.Path, "observer", "__cluster_metadata-0"), "*.checkpoint"));
         await observer.Stop();
     }
 
@@ -57,7 +57,7 @@ public sealed class MetadataFetcherTests : IDisposable
         var foreignPort = Ports.Take();
         await using var foreign = await Start(foreignPort, "foreign");
         await using var leader = await Start();
-        using var observer = new Observer(Path.Join(_root, "observer"), leader.ClusterId, foreignPort, _port);
+        using var observer = new Observer(Path.Join(_root.Path, "observer"), leader.ClusterId, foreignPort, _port);
         await observer.CatchUp();
         await observer.Stop();
     }
@@ -70,7 +70,7 @@ public sealed class MetadataFetcherTests : IDisposable
         Config = BrokerConfig.FromSettings(
         [
             KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}"),
-            KeyValuePair.Create("log.dirs", Path.Join(_root, folder)),
+            KeyValuePair.Create("log.dirs", Path.Join(_root.Path, folder)),
             .. settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)),
         ]),
     });

@@ -15,7 +15,7 @@ namespace Barnabas.Tests.Broker.Raft;
 public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
-    private readonly string _root = Directory.CreateTempSubdirectory("voters-").FullName;
+    private readonly TempFolder _root = new();
     private readonly VoterSet _voters = new(
     [
         .. Enumerable.Range(1, 3).Select(id => new Voter(
@@ -36,7 +36,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
             await node.DisposeAsync();
         }
 
-        Directory.Delete(_root, recursive: true);
+        _root.Dispose();
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     {
         foreach (var id in ids)
         {
-            _nodes[id] = new VoterNode(Path.Join(_root, $"{id}"), Cluster, _voters, id);
+            _nodes[id] = new VoterNode(Path.Join(_root.Path, $"{id}"), Cluster, _voters, id);
         }
     }
 
@@ -143,7 +143,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
 
     private string Format()
     {
-        var properties = Path.Join(_root, "kafka.properties");
+        var properties = Path.Join(_root.Path, "kafka.properties");
         File.WriteAllText(properties, $"""
             process.roles=controller
             node.id=1
@@ -151,7 +151,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
             controller.listener.names=CONTROLLER
             controller.quorum.bootstrap.servers={Address(1)},{Address(2)},{Address(3)}
             listener.security.protocol.map=CONTROLLER:PLAINTEXT
-            log.dirs={Path.Join(_root, "kafka")}
+            log.dirs={Path.Join(_root.Path, "kafka")}
             """);
         var voters = string.Join(',', _voters.Voters.Select(voter => $"{voter.Key.Id}@{Address(voter.Key.Id)}:{voter.Key.DirectoryId}"));
         KafkaServerProcess.Run("storage", "format", "--cluster-id", Cluster, "--initial-controllers", voters, "--config", properties);

@@ -48,9 +48,9 @@ public sealed class VoterRequestTests : IDisposable
         """;
 
     private static readonly Uuid Other = new(0x4000, 0x8000_0000_0000_0009UL);
-    private readonly string _root = Directory.CreateTempSubdirectory("voter-requests-").FullName;
+    private readonly TempFolder _root = new();
 
-    public void Dispose() => Directory.Delete(_root, recursive: true);
+    public void Dispose() => _root.Dispose();
 
     [Fact]
     public async Task Invalid_voter_changes_are_rejected()
@@ -97,7 +97,7 @@ public sealed class VoterRequestTests : IDisposable
     public void Kafka_returns_the_same_responses()
     {
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
-        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        var properties = KafkaServerProcess.WriteProperties(_root.Path, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, port);
         Assert.Equal(Expected, SendAll(controllerPort, isKafka: true));

@@ -9,11 +9,11 @@ namespace Barnabas.Tests.Cluster.Controller;
 [Trait("Category", "Slow")]
 public sealed class KafkaMetadataInteropTests : IDisposable
 {
-    private readonly string _root = Directory.CreateTempSubdirectory("peer-quorum-").FullName;
+    private readonly TempFolder _root = new();
 
-    private string Data => Path.Join(_root, "data");
+    private string Data => Path.Join(_root.Path, "data");
 
-    public void Dispose() => Directory.Delete(_root, recursive: true);
+    public void Dispose() => _root.Dispose();
 
     [PeerFact(Need.Kafka)]
     public void Kafka_tools_read_the_metadata_log_and_snapshots()
@@ -37,7 +37,7 @@ public sealed class KafkaMetadataInteropTests : IDisposable
 
         Assert.DoesNotContain("isvalid: false", dump, StringComparison.Ordinal);
         var snapshot = Directory.GetFiles(fixture.MetadataDirectory, "*.checkpoint").Order(StringComparer.Ordinal).Last();
-        var copy = Path.Join(_root, Path.GetFileName(snapshot));
+        var copy = Path.Join(_root.Path, Path.GetFileName(snapshot));
         File.Copy(snapshot, copy);
         Assert.Contains("\"retention.ms\"", KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", copy),
             StringComparison.Ordinal);
@@ -61,7 +61,7 @@ public sealed class KafkaMetadataInteropTests : IDisposable
     public void Metadata_directory_moves_from_Barnabas_to_Kafka_and_back()
     {
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
-        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        var properties = KafkaServerProcess.WriteProperties(_root.Path, port, controllerPort);
         var fixture = NewFixture((ushort)controllerPort).Format().Start();
         var epoch = fixture.Register();
         fixture.Create("first", 3, ("retention.ms", "5000"));
@@ -94,7 +94,7 @@ public sealed class KafkaMetadataInteropTests : IDisposable
     public void Directory_formatted_by_Kafka_opens_with_its_feature_levels()
     {
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
-        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        var properties = KafkaServerProcess.WriteProperties(_root.Path, port, controllerPort);
         KafkaServerProcess.Run("storage", "format", "--standalone", "-t", "1P25tydhShOuY3Xde4NhoQ", "-c", properties);
         using (var kafka = KafkaServerProcess.Start(properties, port))
         {

@@ -5,6 +5,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Cluster.Metadata;
@@ -16,7 +17,7 @@ namespace Barnabas.Tests.Cluster.Metadata;
 public sealed class MetadataReplicaTests : IDisposable
 {
     private readonly QuorumFixture _leader = new QuorumFixture().Format();
-    private readonly string _root = Directory.CreateTempSubdirectory("replica-").FullName;
+    private readonly TempFolder _root = new();
     private readonly MetadataPublisher _publisher = new();
 
     /// <summary>The fingerprints of the leader's published images, by end offset.</summary>
@@ -41,7 +42,7 @@ public sealed class MetadataReplicaTests : IDisposable
     public void Dispose()
     {
         _leader.Dispose();
-        Directory.Delete(_root, recursive: true);
+        _root.Dispose();
     }
 
     [Fact]
@@ -95,7 +96,7 @@ public sealed class MetadataReplicaTests : IDisposable
     [Fact]
     public void Leader_batches_are_stored_verbatim_with_their_epochs()
     {
-        var replica = Load(_root);
+        var replica = Load(_root.Path);
         var epochs = new HashSet<int>();
         foreach (var (header, bytes) in ReadLeaderBatches())
         {
@@ -110,13 +111,13 @@ public sealed class MetadataReplicaTests : IDisposable
         replica.Commit(replica.Log.EndOffset);
         Assert.Equal(_published.Values.Last(), QuorumFixture.Fingerprint(_publisher.Image));
         replica.Log.Close();
-        Assert.Equal(File.ReadAllBytes(GetLogPath(_leader.Root)), File.ReadAllBytes(GetLogPath(_root)));
+        Assert.Equal(File.ReadAllBytes(GetLogPath(_leader.Root)), File.ReadAllBytes(GetLogPath(_root.Path)));
     }
 
     [Fact]
     public void Installing_a_snapshot_removes_topics_deleted_meanwhile()
     {
-        var replica = Load(_root);
+        var replica = Load(_root.Path);
         var batches = ReadLeaderBatches();
         batches.FindAll(batch => batch.Header.PartitionLeaderEpoch == 1).ForEach(batch => replica.Append(batch.Bytes, null, 1));
         replica.Commit(replica.Log.EndOffset);
@@ -124,7 +125,7 @@ public sealed class MetadataReplicaTests : IDisposable
         var deltas = new List<MetadataDelta>();
         _publisher.SubscribeToChanges(new CallbackSubscriber(deltas.Add));
 
-        var snapshot = WriteSnapshot(Path.Join(_root, MetadataLog.DirectoryName));
+        var snapshot = WriteSnapshot(Path.Join(_root.Path, MetadataLog.DirectoryName));
         replica.ResetToSnapshot(snapshot, new VoterHistory(), 1);
         Assert.Equal((snapshot.EndOffset, snapshot.Epoch), (replica.Log.EndOffset, replica.LastEpoch));
         replica.Commit(snapshot.EndOffset);

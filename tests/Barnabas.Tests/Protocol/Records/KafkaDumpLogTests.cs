@@ -55,22 +55,15 @@ public sealed class KafkaDumpLogTests
     /// <summary>Returns the output of Kafka's dump-log for a segment with these bytes.</summary>
     internal static List<string> DumpLog(byte[] segment, params string[] options)
     {
-        var folder = Directory.CreateTempSubdirectory("barnabas-dump-");
-        try
-        {
-            var file = Path.Combine(folder.FullName, "00000000000000000000.log");
-            File.WriteAllBytes(file, segment);
-            var kafka = ApacheKafka.Launcher;
-            string[] arguments = ["dump-log", "--deep-iteration", "--print-data-log", .. options, "--files", file];
-            using var process = Programs.Start(new ProcessStartInfo(kafka, arguments) { RedirectStandardOutput = true })!;
-            var lines = process.StandardOutput.ReadToEnd().Split('\n').Select(line => line.TrimEnd()).ToList();
-            process.WaitForExit();
-            Assert.Equal(0, process.ExitCode);
-            return lines;
-        }
-        finally
-        {
-            folder.Delete(true);
-        }
+        using var folder = new TempFolder();
+        var file = Path.Combine(folder.Path, "00000000000000000000.log");
+        File.WriteAllBytes(file, segment);
+        var kafka = ApacheKafka.Launcher;
+        string[] arguments = ["dump-log", "--deep-iteration", "--print-data-log", .. options, "--files", file];
+        using var process = Programs.Start(new ProcessStartInfo(kafka, arguments) { RedirectStandardOutput = true })!;
+        var lines = process.StandardOutput.ReadToEnd().Split('\n').Select(line => line.TrimEnd()).ToList();
+        process.WaitForExit();
+        Assert.Equal(0, process.ExitCode);
+        return lines;
     }
 }

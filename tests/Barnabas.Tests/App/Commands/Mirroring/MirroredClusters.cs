@@ -167,7 +167,7 @@ public abstract class MirroredClusters : IAsyncLifetime
     /// <summary>Runs a command without waiting for the producers to be idle.</summary>
     protected const string Now = "--idle-seconds 0 --execute";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-mirror-").FullName;
+    private readonly TempFolder _folder = new();
 
     private protected Site East { get; private set; } = null!;
 
@@ -186,10 +186,10 @@ public abstract class MirroredClusters : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(West.DisposeAsync().AsTask(), East.DisposeAsync().AsTask());
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
-    protected string At(string file) => Path.Join(_folder, file);
+    protected string At(string file) => Path.Join(_folder.Path, file);
 
     /// <summary>Returns the values in a file of saved records, each with the outcome of its transaction unless it committed.</summary>
     protected IEnumerable<string> ReadTail(string file = "tail.jsonl") => File.ReadLines(At(file))

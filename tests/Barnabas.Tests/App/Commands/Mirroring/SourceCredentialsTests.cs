@@ -15,9 +15,9 @@ public sealed class SourceCredentialsTests : IDisposable
     private const string Password = "pa\"ss\\word", Module = "org.apache.kafka.common.security.scram.ScramLoginModule";
     private const string Provider = "org.apache.kafka.common.config.provider.FileConfigProvider";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-mirror-").FullName;
+    private readonly TempFolder _folder = new();
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Fact]
     public async Task Brokers_connect_as_the_command_does_and_no_secret_is_shown()
@@ -41,8 +41,8 @@ public sealed class SourceCredentialsTests : IDisposable
         await admin.Topics.CreateAsync([new NewTopic("librdkafka"), new NewTopic("java"), new NewTopic("provided")]);
         await using var target = await Site.StartAsync(
             new("config.providers", "file"), new("config.providers.file.class", Provider),
-            new("config.providers.file.param.allowed.paths", _folder));
-        var store = Path.Join(_folder, "client.p12");
+            new("config.providers.file.param.allowed.paths", _folder.Path));
+        var store = Path.Join(_folder.Path, "client.p12");
         File.WriteAllBytes(store, client.Export(X509ContentType.Pkcs12, "store-secret"));
         var common = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n";
         var jaas = $"""{Module} required username="mirror" password="pa\\"ss\\\\word";""";
@@ -78,7 +78,7 @@ public sealed class SourceCredentialsTests : IDisposable
 
     private string Save(string name, string text)
     {
-        File.WriteAllBytes(Path.Join(_folder, name), Encoding.UTF8.GetBytes(text));
-        return Path.Join(_folder, name);
+        File.WriteAllBytes(Path.Join(_folder.Path, name), Encoding.UTF8.GetBytes(text));
+        return Path.Join(_folder.Path, name);
     }
 }

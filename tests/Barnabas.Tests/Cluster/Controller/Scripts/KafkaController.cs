@@ -8,14 +8,14 @@ namespace Barnabas.Tests.Cluster.Controller.Scripts;
 /// <summary>An Apache Kafka 4.3.1 controller without brokers, in a separate process. Its metadata is read from its log.</summary>
 internal sealed class KafkaController : IScriptedController, IDisposable
 {
-    private readonly string _root = Directory.CreateTempSubdirectory("kafka-controller-").FullName;
+    private readonly TempFolder _root = new();
     private readonly KafkaServerProcess _server;
     private readonly WireClient _client;
 
     public KafkaController(params string[] features)
     {
         var port = Ports.Take();
-        var properties = Path.Join(_root, "controller.properties");
+        var properties = Path.Join(_root.Path, "controller.properties");
         File.WriteAllText(properties, $"""
             process.roles=controller
             node.id=100
@@ -23,7 +23,7 @@ internal sealed class KafkaController : IScriptedController, IDisposable
             controller.listener.names=CONTROLLER
             controller.quorum.bootstrap.servers=127.0.0.1:{port}
             listener.security.protocol.map=CONTROLLER:PLAINTEXT
-            log.dirs={Path.Join(_root, "data")}
+            log.dirs={Path.Join(_root.Path, "data")}
             broker.session.timeout.ms=600000
             auto.leader.rebalance.enable=false
             """);
@@ -40,7 +40,7 @@ internal sealed class KafkaController : IScriptedController, IDisposable
         {
             var images = new ImageHistory(new MetadataPublisher());
             using var log = new FileStream(
-                Path.Join(_root, "data", MetadataLog.DirectoryName, "00000000000000000000.log"), FileMode.Open, FileAccess.Read,
+                Path.Join(_root.Path, "data", MetadataLog.DirectoryName, "00000000000000000000.log"), FileMode.Open, FileAccess.Read,
                 FileShare.ReadWrite);
             var bytes = new byte[log.Length];
             log.ReadExactly(bytes);
@@ -58,6 +58,6 @@ internal sealed class KafkaController : IScriptedController, IDisposable
     {
         _client.Dispose();
         _server.Dispose();
-        Directory.Delete(_root, recursive: true);
+        _root.Dispose();
     }
 }
