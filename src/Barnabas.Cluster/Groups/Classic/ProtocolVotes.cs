@@ -67,13 +67,9 @@ internal sealed class ProtocolVotes
 
     private void Count(ClassicMember member, int by)
     {
-        for (var i = 0; i < member.Protocols.Count; i++)
+        foreach (var name in member.Protocols.Select(protocol => protocol.Name).Distinct())
         {
-            var name = member.Protocols[i].Name;
-            if (member.Protocols.FindIndex(other => other.Name == name) == i)
-            {
-                _supporters[name] = _supporters.GetValueOrDefault(name) + by;
-            }
+            _supporters[name] = _supporters.GetValueOrDefault(name) + by;
         }
     }
 }
