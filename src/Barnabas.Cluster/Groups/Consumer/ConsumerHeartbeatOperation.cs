@@ -53,7 +53,7 @@ public sealed class ConsumerHeartbeatOperation(
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
         var found = new MemberIdentity(memberId, request.InstanceId, request.MemberEpoch).Find(group, OwnsOnlyAssigned);
         var member = found.Member ?? new ConsumerMember(memberId);
-        var error = group.CheckCapacity(memberId, turn.Coordinator.Config) ?? found.Error
+        var error = group.CheckCapacity(memberId, request.InstanceId, turn.Coordinator.Config) ?? found.Error
             ?? (request.SubscribedTopicRegex is { } regex ? PatternUse.Validate(group, member, member with { Pattern = regex }) : null);
         if (error is not null)
         {

@@ -29,6 +29,9 @@ internal sealed record ConsumerMember(string Id) : GroupMember(Id), IRecordedMem
     /// <inheritdoc/>
     public override int? SessionTimeoutMs => Classic?.SessionTimeoutMs;
 
+    /// <summary>A static member of the classic protocol stops without leaving, so it is always replaceable.</summary>
+    public override bool IsReplaceable => base.IsReplaceable || Classic is not null;
+
     /// <summary>Whether both members have the same member metadata record.</summary>
     public bool HasSameMetadataAs(ConsumerMember other) =>
         HasSameClientAs(other) && Topics.SequenceEqual(other.Topics) && Pattern == other.Pattern && ServerAssignor == other.ServerAssignor

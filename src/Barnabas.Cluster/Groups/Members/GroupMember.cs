@@ -48,6 +48,9 @@ internal abstract record GroupMember(string Id)
     /// <summary>The session timeout that the member chose, or null if the group's session timeout applies.</summary>
     public virtual int? SessionTimeoutMs => null;
 
+    /// <summary>Whether a member that joins with the same instance ID may take this member's place.</summary>
+    public virtual bool IsReplaceable => Epoch == StaticLeaveEpoch;
+
     /// <summary>Whether the member has its full target assignment for the epoch.</summary>
     public bool IsReconciled(int targetEpoch) => Progress == MemberProgress.Stable && Epoch == targetEpoch;
 

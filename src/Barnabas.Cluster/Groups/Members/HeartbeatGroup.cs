@@ -62,12 +62,6 @@ internal abstract class HeartbeatGroup(string id) : Group(id)
     public MembershipSettings GetSettings(GroupCoordinator coordinator) =>
         MembershipSettings.From(coordinator.Image, GetConfig(coordinator.Config), Id);
 
-    /// <summary>Returns an error if the group cannot accept one more member.</summary>
-    public GroupError? CheckCapacity(string memberId, GroupConfig config) =>
-        GetConfig(config).MaxGroupSize is var maxSize && MemberCount >= maxSize && FindMember(memberId) is null
-            ? GroupError.Full(Type, maxSize)
-            : null;
-
     protected abstract MembershipConfig GetConfig(GroupConfig config);
 }
 
@@ -123,6 +117,13 @@ internal abstract class HeartbeatGroup<TMember, TUnit>(string id) : HeartbeatGro
 
     /// <summary>Returns the static member with this instance ID, or null.</summary>
     public TMember? FindStatic(string instanceId) => _staticMembers.TryGetValue(instanceId, out var memberId) ? Find(memberId) : null;
+
+    /// <summary>Returns an error if the group is full, unless the member ID or the instance ID already has a place in it.</summary>
+    public GroupError? CheckCapacity(string memberId, string? instanceId, GroupConfig config) =>
+        GetConfig(config).MaxGroupSize is var maxSize && MemberCount >= maxSize && Find(memberId) is null
+        && (instanceId is null || FindStatic(instanceId) is null)
+            ? GroupError.Full(Type, maxSize)
+            : null;
 
     /// <summary>Returns the member's target assignment, or null if it has none yet.</summary>
     public ImmutableArray<TUnit>? GetTarget(string memberId) => Targets.TryGetValue(memberId, out var target) ? target : null;

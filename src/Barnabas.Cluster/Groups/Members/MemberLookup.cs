@@ -21,7 +21,7 @@ internal readonly record struct MemberIdentity(string MemberId, string? Instance
             return (InstanceId is null ? null : group.FindStatic(InstanceId)) switch
             {
                 null => new(group.Find(MemberId)),
-                { Epoch: GroupMember.StaticLeaveEpoch } absent => new(absent, absent.Id),
+                { IsReplaceable: true } absent => new(absent, absent.Id),
                 var present => new(null, null, GroupError.Unreleased(MemberId, InstanceId!, present.Id)),
             };
         }

@@ -18,7 +18,6 @@ internal static class ClassicMembers
     /// </summary>
     public static JoinGroupResponse Join(ConsumerGroup group, JoinGroupRequest request, GroupCaller caller, in GroupContext turn)
     {
-        var config = turn.Coordinator.Config.Consumer;
         if (request.ProtocolType != ClassicProtocolCodec.ProtocolType || request.Protocols.Count == 0 || !HasCommonProtocol(group, request))
         {
             return CreateRejection(ErrorCode.InconsistentGroupProtocol, request.MemberId);
@@ -30,9 +29,9 @@ internal static class ClassicMembers
         }
 
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
-        if (group.MemberCount >= config.MaxGroupSize && group.Find(memberId) is null)
+        if (group.CheckCapacity(memberId, request.GroupInstanceId, turn.Coordinator.Config) is { } full)
         {
-            return CreateRejection(ErrorCode.GroupMaxSizeReached, request.MemberId);
+            return CreateRejection(full.Error, request.MemberId);
         }
 
         if (request.MemberId.Length == 0 && request.GroupInstanceId is null && caller.Version >= FirstVersionWithKnownMemberId)

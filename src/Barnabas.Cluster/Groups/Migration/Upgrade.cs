@@ -11,7 +11,7 @@ internal static class Upgrade
 {
     /// <summary>Whether upgrades are enabled and all current members can be converted.</summary>
     public static bool IsPossible(ClassicGroup group, ConsumerGroupConfig config) =>
-        config.AllowsUpgrade && group.HasConsumers && group.Members.Count < config.MaxGroupSize
+        config.AllowsUpgrade && group.HasConsumers && group.Members.Count <= config.MaxGroupSize
         && group.Members.All(
             member => member.Protocols.Count > 0 && ClassicProtocolCodec.ReadSubscription(member.Protocols[0].Metadata) is not null);
 
@@ -24,9 +24,14 @@ internal static class Upgrade
             .OrderBy(m => m.Id, StringComparer.Ordinal).ToList();
         var records = new List<ConsumerGroupRecord>();
         records.AddRange(members.Select(member => MemberRecords.CreateMetadataRecord(group.Id, member)));
+
+        // A static member that only changes its protocol does not raise the epoch. If the assignment needs work, a hash that cannot match
+        // makes the same heartbeat raise it.
+        var hash = GroupTopics.Resolve(group, members, image).Hash(image);
+        var isSettled = classic.State == ClassicState.Stable && OwnAllPartitions(members, image);
         records.Add(new ConsumerEpochRecord(group.Id, new ConsumerGroupMetadataValue
         {
-            Epoch = classic.Generation, MetadataHash = GroupTopics.Resolve(group, members, image).Hash(image),
+            Epoch = classic.Generation, MetadataHash = isSettled ? hash : ~hash,
         }));
         records.AddRange(members.Select(member =>
             MemberRecords.CreateTargetRecord(group.Id, member.Id, [.. member.Assigned.Select(held => held.Partition)])));
@@ -43,6 +48,11 @@ internal static class Upgrade
 
         return group;
     }
+
+    private static bool OwnAllPartitions(List<ConsumerMember> members, MetadataImage image) =>
+        members.SelectMany(member => member.Assigned, (_, held) => held.Partition).ToHashSet().SetEquals(
+            members.SelectMany(member => member.Topics).Distinct().Select(name => image.Topics.Find(name)).OfType<TopicImage>()
+                .SelectMany(topic => topic.Partitions.Select((_, index) => new TopicIdPartition(topic.Id, index))));
 
     private static ConsumerMember ConvertMember(ClassicGroup group, ClassicMember member, MetadataImage image)
     {

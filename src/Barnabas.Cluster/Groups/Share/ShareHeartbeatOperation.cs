@@ -73,7 +73,7 @@ public sealed class ShareHeartbeatOperation(
     private ShareGroupHeartbeatResponse HandleHeartbeat(ShareGroup group, in GroupContext turn)
     {
         var found = Identity.Find(group, static _ => true);
-        if ((group.CheckCapacity(request.MemberId, turn.Coordinator.Config) ?? found.Error) is { } error)
+        if ((group.CheckCapacity(request.MemberId, instanceId: null, turn.Coordinator.Config) ?? found.Error) is { } error)
         {
             return CreateRejection(error);
         }

@@ -24,7 +24,7 @@ internal sealed record StreamsAdmission(
         var found = new MemberIdentity(request.MemberId, request.InstanceId, request.MemberEpoch)
             .Find(group, member => owned?.All(task => member.Assigned.Find(task) is not null) == true);
         var sent = request.Topology is null ? null : StreamsTopology.From(request.Topology);
-        var error = found.Error ?? group.CheckCapacity(found.ReplacedId ?? request.MemberId, config) ?? Compare(sent, group.Topology);
+        var error = found.Error ?? group.CheckCapacity(request.MemberId, request.InstanceId, config) ?? Compare(sent, group.Topology);
         if (error is not null || (group.Topology ?? sent) is not { } topology)
         {
             return (null, error ?? new GroupError(ErrorCode.FencedMemberEpoch, "The group has no topology. The member must rejoin."));

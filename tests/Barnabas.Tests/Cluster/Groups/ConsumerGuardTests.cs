@@ -38,9 +38,9 @@ public sealed class ConsumerGuardTests
     }
 
     [Theory]
-    [InlineData("i1", null, "UnreleasedInstanceId")]
-    [InlineData(null, "(", "InvalidRegularExpression")]
-    public void Rejected_member_does_not_convert_a_classic_group(string? instance, string? pattern, string error)
+    [InlineData("i1")]
+    [InlineData(null)]
+    public void Rejected_member_does_not_convert_a_classic_group(string? instance)
     {
         var (a, generation) = _fixture.CreateStableGroup(
             "g", GroupFixture.Request("g", instance: "i1", protocols: ("range", GroupFixture.Topics("a"))));
@@ -48,9 +48,9 @@ public sealed class ConsumerGuardTests
         var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = "g", MemberId = "m", InstanceId = instance, RebalanceTimeoutMs = 5_000, TopicPartitions = [],
-            SubscribedTopicNames = pattern is null ? ["a"] : null, SubscribedTopicRegex = pattern,
+            SubscribedTopicRegex = "(",
         });
-        Assert.StartsWith(error, response.Summarize());
+        Assert.StartsWith("InvalidRegularExpression", response.Summarize());
         Assert.Equal(records, _fixture.Log.Records.Count);
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", a, generation, "i1"));
     }

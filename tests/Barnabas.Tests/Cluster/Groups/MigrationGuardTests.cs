@@ -33,7 +33,10 @@ public sealed class MigrationGuardTests
             InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, Consumer = new ConsumerGroupConfig { MaxGroupSize = 1 },
         };
         var fixture = new GroupFixture(config) { Image = _fixture.Image };
-        fixture.CreateStableGroup("g");
+        fixture.CreateStableGroup("one");
+        Assert.StartsWith("GroupMaxSizeReached", fixture.JoinConsumerGroup("one", "c1", "a").Summarize());
+        Assert.NotNull(fixture.Coordinator.FindClassic("one"));
+        fixture.CreateTwoMemberGroup();
         Assert.StartsWith("GroupIdNotFound", fixture.JoinConsumerGroup("g", "c1", "a").Summarize());
         fixture.JoinConsumerGroup("full", "c1", "a");
         Assert.Equal(ErrorCode.GroupMaxSizeReached, fixture.Join(Subscribe("full", "")).Result.ErrorCode);
