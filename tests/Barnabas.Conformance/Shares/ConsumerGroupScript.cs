@@ -22,6 +22,7 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         Fields();
         Handover();
         StaticMember();
+        StaticClassicMember();
         AssignmentInterval();
     }
 
@@ -63,6 +64,8 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         Beat("not released", "b");
         Beat("revoked", "a", Owning(Left));
         Beat("released", "b");
+        Beat("unsubscribed", "a", Subscribing());
+        Beat("revoked and subscribed again", "a", Subscribing(Left) + Owning());
         Beat("unsubscribed and revoked together", "b", Subscribing() + Owning());
     }
 
@@ -75,6 +78,32 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         Join("return", "b", instance + Subscribing(Left));
         Beat("second leave", "b", instance + (request => request.MemberEpoch = -2));
         Join("return with another subscription", "c", instance + Subscribing(Right));
+        Join("second member", "x", Subscribing());
+        Join("third member", "y", Subscribing());
+        Join("full group", "z", Subscribing());
+        Join("instance ID in use in a full group", "d", instance + Subscribing(Right));
+        Beat("third leave", "c", instance + (request => request.MemberEpoch = -2));
+        Join("return to a full group", "d", instance + Subscribing(Right));
+    }
+
+    private void StaticClassicMember()
+    {
+        _group = "restart";
+        var subscription = new ConsumerProtocolSubscription { Topics = [Left] };
+        var join = new JoinGroupRequest
+        {
+            GroupId = _group, GroupInstanceId = "i", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = TimeoutMs, ProtocolType = "consumer",
+            Protocols = [new() { Name = "range", Metadata = [0, 0, .. MessageCodec.Encode(subscription, 0)] }],
+        };
+        var member = connection.Call<JoinGroupResponse>(join, 9).MemberId;
+        var assignment = new ConsumerProtocolAssignment { AssignedPartitions = [new() { Topic = Left, Partitions = [0] }] };
+        var sync = new SyncGroupRequest
+        {
+            GroupId = _group, MemberId = member, GroupInstanceId = "i", GenerationId = 1,
+            Assignments = [new() { MemberId = member, Assignment = [0, 0, .. MessageCodec.Encode(assignment, 0)] }],
+        };
+        transcript.Record($"{_group}: classic assignment", connection.Call<SyncGroupResponse>(sync, 3), 3);
+        Join("return with the consumer protocol", "a", Subscribing(Left) + (request => request.InstanceId = "i"));
     }
 
     private void AssignmentInterval()

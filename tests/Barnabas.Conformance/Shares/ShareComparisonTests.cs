@@ -16,6 +16,7 @@ public sealed class ShareComparisonTests
     {
         ["offsets.topic.num.partitions"] = "1",
         ["group.max.size"] = "3",
+        ["group.consumer.max.size"] = "3",
         ["group.min.session.timeout.ms"] = "100",
         ["group.consumer.assignment.interval.ms"] = "0",
         ["group.share.assignment.interval.ms"] = "0",

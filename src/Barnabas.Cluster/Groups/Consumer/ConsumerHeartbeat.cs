@@ -63,15 +63,15 @@ internal sealed class ConsumerHeartbeat(ConsumerGroup group, ConsumerGroupHeartb
             return true;
         }
 
-        var hasSamePattern = before.Pattern == draft.Sender.Pattern;
-        if (hasSamePattern && group.Watch.IsUnchanged(image))
+        // A new expression raises the epoch when it is resolved. A target from before then would lack the member's topics.
+        if (group.Watch.IsUnchanged(image))
         {
             return false;
         }
 
         // The write may fail, so the watch learns only of a result that does not depend on it.
         var hasSameHash = GetTopics(draft).Hash(image) == group.TopicsHash;
-        if (hasSamePattern && hasSameHash)
+        if (hasSameHash && before.Pattern == draft.Sender.Pattern)
         {
             group.Watch.MarkChecked(image);
         }

@@ -59,7 +59,8 @@ internal readonly record struct Reconciliation(
                 continue;
             }
 
-            if (IsFree(partition))
+            // The group still counts the partitions whose revocation this heartbeat confirms.
+            if (IsFree(partition) || member.Revoking.Find(partition) is not null)
             {
                 kept.Add(new HeldPartition(partition, TargetEpoch));
             }

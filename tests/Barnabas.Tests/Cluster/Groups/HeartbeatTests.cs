@@ -114,6 +114,28 @@ public sealed class HeartbeatTests
     }
 
     [Fact]
+    public void New_pattern_keeps_the_target_until_it_is_resolved()
+    {
+        _fixture.ConsumerHeartbeat(
+            new() { GroupId = "g", MemberId = "a", RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicRegex = "t" });
+        Assert.Equal("2 [t 0 1]", _fixture.ConsumerHeartbeat("g", "a", 1).Summarize("t"));
+        _fixture.Advance(1_000);
+        _fixture.ConsumerHeartbeat(new() { GroupId = "g", MemberId = "a", MemberEpoch = 2, SubscribedTopicRegex = "t|u" });
+        Assert.Equal((3, 2, 2), (Group.Epoch, Group.TargetEpoch, ((ConsumerGroup)Group).GetTarget("a")!.Value.Length));
+    }
+
+    [Fact]
+    public void Member_does_not_wait_for_a_partition_that_it_has_just_revoked()
+    {
+        Settle("consumer");
+        Send("consumer", "b", 0);
+        Assert.Equal("2 [t 0]", _fixture.ConsumerHeartbeat("g", "a", 2, null).Summarize("t"));
+        Send("consumer", "b", -1);
+        _fixture.Advance(1_000);
+        Assert.Equal("4 [t 0 1]", _fixture.ConsumerHeartbeat("g", "a", 2, ("t", [0])).Summarize("t"));
+    }
+
+    [Fact]
     public void Share_target_waits_for_the_assignment_interval()
     {
         Settle("share");
