@@ -36,6 +36,8 @@ internal sealed class TopologyScript(WireClient connection, Transcript transcrip
         "1 s2 >x; 0 s1 <x >y; 2 <y",
         "9 s2 >x; 10 s1 <x >y; 11 <y",
         "10 s2 >x; 11 s1 <x >y; 12 <y",
+        "9 s1 +c; 10 s2 +c",
+        "10 s1 +c; 11 s2 +c",
     ];
 
     public void Run()

@@ -66,7 +66,8 @@ internal sealed class StreamsHeartbeat(
 
     private void UpdateSoftState()
     {
-        var known = group.Offsets.GetValueOrDefault(_before.Id);
+        // A static member may have lost its state directory while it was away.
+        var known = admission.Found.ReplacedId is null ? group.Offsets.GetValueOrDefault(request.MemberId) : null;
         group.Offsets[request.MemberId] =
             new ReportedOffsets(request.TaskOffsets ?? known?.Offsets ?? [], request.TaskEndOffsets ?? known?.EndOffsets ?? []);
         group.ShutdownRequester ??= request.ShutdownApplication ? request.MemberId : null;

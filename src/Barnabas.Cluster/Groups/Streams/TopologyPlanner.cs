@@ -16,7 +16,6 @@ internal sealed class TopologyPlanner
     // The records of a larger assignment would not fit in a batch.
     private const int MaxTasks = 100_000;
 
-    private readonly StreamsTopology _topology;
     private readonly List<Subtopology> _ranked;
     private readonly List<InternalTopic> _repartitions;
     private readonly Dictionary<string, int> _existing;
@@ -24,7 +23,6 @@ internal sealed class TopologyPlanner
 
     private TopologyPlanner(StreamsTopology topology, List<TopicImage> existing)
     {
-        _topology = topology;
         _ranked = SubtopologyOrder.InKafkaOrder(topology.Value.Subtopologies);
         _repartitions = [.. _ranked.SelectMany(each => each.RepartitionSourceTopics)];
         _existing = existing.ToDictionary(topic => topic.Name, topic => topic.Partitions.Length);
@@ -151,7 +149,7 @@ internal sealed class TopologyPlanner
     {
         var topics = new SortedDictionary<string, (InternalTopic Topic, int Count)>(StringComparer.Ordinal);
         _repartitions.ForEach(topic => topics[topic.Name] = (topic, _needed[topic.Name]));
-        foreach (var each in _topology.Subtopologies)
+        foreach (var each in _ranked)
         {
             each.StateChangelogTopics.ForEach(topic => topics[topic.Name] = (topic, tasks[each.SubtopologyId]));
         }

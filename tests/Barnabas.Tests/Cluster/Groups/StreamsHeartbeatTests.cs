@@ -39,6 +39,17 @@ public sealed class StreamsHeartbeatTests
         Assert.Equal("-22 -21 -19 19 21 22", _fixture.RecordsOf(() => Assert.Equal("3 [0_0]", Send(CreateJoin("c", "p", "i")))));
     }
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void Returning_static_member_does_not_inherit_task_offsets(string newId)
+    {
+        Send(CreateJoin("a", "p", "i"), AddSoftState);
+        Send(CreateHeartbeat("a", -2, instance: "i"));
+        Send(CreateJoin(newId, "q", "i"));
+        Assert.Empty(Assert.Single(_fixture.DescribeStreamsGroup().Members).TaskOffsets);
+    }
+
     [Fact]
     public void Invalid_or_absent_stored_topology_is_reported_before_the_tasks()
     {

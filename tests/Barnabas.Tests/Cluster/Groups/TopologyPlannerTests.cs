@@ -20,7 +20,8 @@ public sealed class TopologyPlannerTests
     [InlineData("0 <x1 <y2 =", "x1 y2")]
     [InlineData("0 c >x; 2 a <x =ax; 1 b <x =bx", "x1")]
     [InlineData("0 a >x >y; 1 c <x =cx; 2 <x <y =xy", "x3 y3")]
-    [InlineData("9 a +x; 10 b +x", "x1")]
+    [InlineData("9 a +x; 10 b +x", "x2")]
+    [InlineData("10 a +x; 11 b +x", "x1")]
     [InlineData("0 a >e >x; 1 <e <x =ex >y +z; 2 <y", "x3 y1 z3")]
     [InlineData("0 <x100000", "x100000")]
     public void Internal_topics_get_their_derived_counts(string topology, string expected)
