@@ -41,7 +41,9 @@ internal sealed class StreamsHeartbeat(
             group.EndpointEpoch++;
         }
 
-        return CreateResponse(draft, includesTasks: IsJoin || hasOtherTasks);
+        // The response that had the tasks may have been lost, in which case no member would ever run them.
+        var reportsOtherTasks = admission.Owned is { } owned && !owned.SequenceEqual(draft.Sender.Tasks);
+        return CreateResponse(draft, includesTasks: IsJoin || hasOtherTasks || reportsOtherTasks);
     }
 
     /// <summary>Drops the soft state of a join that failed, or passes it to the group object that the replay of a join created.</summary>
