@@ -36,6 +36,9 @@ internal static class JoinResponses
         if (version >= FirstVersionWithSkipAssignment)
         {
             response.SkipAssignment = member.Id == group.LeaderId;
+
+            // A member that joined during the write may lack this generation's protocol, and then has no metadata for the leader to parse.
+            response.Members.RemoveAll(each => !group.Find(each.MemberId)!.Protocols.Exists(offered => offered.Name == group.ProtocolName));
         }
         else if (member.Id == group.LeaderId)
         {

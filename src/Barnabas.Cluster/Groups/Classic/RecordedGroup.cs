@@ -63,7 +63,13 @@ internal static class RecordedGroup
         group.ProtocolType = value.ProtocolType.Length == 0 ? null : value.ProtocolType;
         group.ProtocolName = value.Protocol;
         group.Generation = value.Generation;
-        group.LeaderId = value.Leader;
+
+        // Selecting a protocol needs a leader that is a member, so the first member stays the leader if the record names none.
+        if (group.IsEmpty || (value.Leader is { } leader && group.Find(leader) is not null))
+        {
+            group.LeaderId = value.Leader;
+        }
+
         group.SubscribedTopics = Subscription.GetTopics(group);
         return group;
     }

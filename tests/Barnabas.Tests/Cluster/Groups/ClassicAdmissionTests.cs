@@ -209,6 +209,26 @@ public sealed class ClassicAdmissionTests
         Assert.Equal(3, _fixture.CreateStableGroup("g").Generation);
     }
 
+    [Theory, InlineData(null), InlineData("absent")]
+    public void Group_whose_recorded_leader_is_not_a_member_accepts_a_restart(string? leader)
+    {
+        CreateStaticMember();
+        _fixture.Unload(ErrorCode.NotLeaderOrFollower);
+        ((GroupMetadataRecord)_fixture.Log.Records[^1]).Value!.Leader = leader;
+        _fixture.Load();
+        var response = _fixture.Join(Request("g", instance: "i")).Result;
+        Assert.Equal((ErrorCode.None, response.MemberId), (response.ErrorCode, response.Leader));
+    }
+
+    [Fact]
+    public void Restarted_leader_gets_no_newcomer_that_lacks_the_protocol_of_the_generation()
+    {
+        var (_, reply) = StartUncommittedRestart();
+        _fixture.Join(Request("g", protocols: ("rr", [])), version: 3);
+        _fixture.Commit();
+        Assert.Equal([reply.Result.MemberId], reply.Result.Members.Select(member => member.MemberId));
+    }
+
     private void CreateStaticMember() => _fixture.CreateStableGroup("g", Request("g", instance: "i"));
 
     private void Fail(JoinGroupOperation operation) => _fixture.Run(() => operation.Finish(ErrorCode.NotEnoughReplicas));
