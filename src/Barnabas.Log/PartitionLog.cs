@@ -539,12 +539,14 @@ public sealed class PartitionLog
 
     /// <summary>
     /// Recovers from a write that ran out of disk space by truncating to the last successful write. The log is usable again, unless
-    /// it has failed permanently. Blocks, and may be repeated after a <see cref="ResourceExhaustedException"/>.
+    /// it has failed permanently. Blocks, and may be repeated after a <see cref="ResourceExhaustedException"/>. It does not repair a failed
+    /// <see cref="TruncateTo"/> or <see cref="TruncateFully"/>, after which the log must be opened again.
     /// </summary>
     public void Rewind()
     {
         Check.That(!HasStaged && !View.IsClosed);
         _hasFailedWrite = false;
+        RunOrFail(_writer.UndoFailedRoll);
         TruncateTo(_writtenEnd);
         if (_hasStaleProducers)
         {

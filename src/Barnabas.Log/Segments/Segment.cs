@@ -64,6 +64,11 @@ internal sealed class Segment
     /// </summary>
     internal int IndexedBytes { get; set; } = -1;
 
+    /// <summary>
+    /// The size to which a truncation has cut the file, or null. A repetition of that truncation must not extend the file. Owner only.
+    /// </summary>
+    internal int? TruncatedSize { get; set; }
+
     /// <summary>The marker that a flush, a truncation or a deletion must delete, or null. Set before the segment is sealed.</summary>
     internal RollMarker? RollMarker { get; set; }
 

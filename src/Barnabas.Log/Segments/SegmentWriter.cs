@@ -19,6 +19,7 @@ internal sealed class SegmentWriter
     private readonly StagedBatches _staged = new();
     private RollPlan _roll;
     private long _nowMs;
+    private long _failedRollOffset = -1;
     private bool _isClosed;
 
     internal SegmentWriter(IDisk disk, string directory, Segment[] segments, FlushBacklog backlog)
@@ -135,6 +136,27 @@ internal sealed class SegmentWriter
         _roll = RollPlan.FromSegment(Active);
     }
 
+    /// <summary>
+    /// Durably deletes the empty file that a failed roll may have created. The next startup would mistake it for a segment, and drop the
+    /// records that the active segment has gained from that offset on. Blocks, and may be repeated.
+    /// </summary>
+    internal void UndoFailedRoll()
+    {
+        if (_failedRollOffset > Active.BaseOffset)
+        {
+            // A file with contents was not created by the roll.
+            var name = SegmentNames.GetName(_failedRollOffset, SegmentNames.Data);
+            if (_disk.List(_directory).Any(entry => entry.Name == name && entry.Length == 0))
+            {
+                _disk.Delete(Path.Join(_directory, name));
+            }
+
+            _disk.SyncDirectory(_directory);
+        }
+
+        _failedRollOffset = -1;
+    }
+
     /// <summary>Removes and returns the oldest segments.</summary>
     internal Segment[] RemoveFirst(int count)
     {
@@ -228,33 +250,28 @@ internal sealed class SegmentWriter
 
         // The new segment is created first, so that the active segment is unchanged if the disk is full.
         FaultPoint.Here("roll.before-create");
+        _failedRollOffset = baseOffset; // Remains set if the roll throws.
         var next = Truncation.CreateSegment(_disk, _directory, baseOffset, _nowMs);
-        if (config.Preallocate)
-        {
-            Reserve(next, config.SegmentBytes);
-        }
-
-        FaultPoint.Here("roll.created");
-        var previous = Active;
-        previous.Seal();
-        _backlog.AddSealed(previous);
-        _backlog.AddSnapshot(baseOffset, producerSnapshot);
-        _backlog.OnDirectoryChanged();
-        Segments = [.. Segments, next];
-    }
-
-    // On failure the file is deleted, because the next startup would mistake it for a segment.
-    private void Reserve(Segment next, int bytes)
-    {
         try
         {
-            next.Reserve(bytes);
+            if (config.Preallocate)
+            {
+                next.Reserve(config.SegmentBytes);
+            }
+
+            FaultPoint.Here("roll.created");
+            Active.Seal();
         }
         catch (ResourceExhaustedException)
         {
             next.Lease.Release();
-            _disk.Delete(next.GetPath(SegmentNames.Data));
             throw;
         }
+
+        _backlog.AddSealed(Active);
+        _backlog.AddSnapshot(baseOffset, producerSnapshot);
+        _backlog.OnDirectoryChanged();
+        Segments = [.. Segments, next];
+        _failedRollOffset = -1;
     }
 }

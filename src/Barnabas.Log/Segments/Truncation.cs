@@ -27,7 +27,7 @@ internal static class Truncation
 
         var segment = segments[keep];
         segment.LoadIndexes(); // The index files are deleted below.
-        var position = segment.FindPosition(offset, segment.SizeBytes, mayRead: true);
+        var position = segment.FindPosition(offset, segment.TruncatedSize ?? segment.SizeBytes, mayRead: true);
         var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(segment, position, offset);
         // TruncateAt reads the indexes, so it must run before their files are deleted.
         var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset);
@@ -47,6 +47,7 @@ internal static class Truncation
         disk.SyncDirectory(segment.Directory);
         FaultPoint.Here("truncate.before-cut");
         segment.Data.Truncate(position);
+        segment.TruncatedSize = position;
         FaultPoint.Here("truncate.before-sync");
         segment.Data.Sync();
         return new Result([.. segments[..keep], active], logEnd);
@@ -94,11 +95,18 @@ internal static class Truncation
     {
         var path = SegmentNames.GetPath(directory, baseOffset, SegmentNames.Data);
         var data = disk.OpenCached(path, FileOpen.OpenOrCreate);
-        if (data.Length is > 0 and var bytes)
+        try
+        {
+            if (data.Length is > 0 and var bytes)
+            {
+                throw new CorruptLogException(
+                    $"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
+            }
+        }
+        catch (IOException)
         {
             data.Dispose();
-            throw new CorruptLogException(
-                $"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
+            throw;
         }
 
         return new Segment(disk, directory, baseOffset, new SegmentLease(data), new SegmentIndexes()) { ModifiedMs = nowMs };

@@ -17,6 +17,9 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     /// <summary>Called before each read with the path. It may throw or block.</summary>
     public Action<string>? BeforeRead { get; set; }
 
+    /// <summary>Called with the path before a file's length is read. It may throw or block.</summary>
+    public Action<string>? BeforeLength { get; set; }
+
     /// <summary>The number of bytes that a failing write still writes.</summary>
     public int PartialWriteBytes { get; set; }
 
@@ -110,7 +113,14 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     {
         public string Path => file.Path;
 
-        public long Length => file.Length;
+        public long Length
+        {
+            get
+            {
+                disk.BeforeLength?.Invoke(Path);
+                return file.Length;
+            }
+        }
 
         public int Descriptor => ((IKernelFile)file).Descriptor;
 
