@@ -30,6 +30,7 @@ public sealed class ScriptTests : IDisposable
         // The fake build produces a script that prints its arguments. A managed build also produces a DLL. A marker file makes native
         // builds fail.
         WriteScript("bin/dotnet", """
+            [ "$1" != --list-runtimes ] || { echo 'Microsoft.NETCore.App 10.0.0 [/my sdk/shared/Microsoft.NETCore.App]'; exit; }
             echo "dotnet $*" >>"$CALLS"
             [ "$1" = publish ] || exit 0
             case $* in *Native=true*) native=1; [ ! -e "$CALLS.no-native" ] || { echo 'error: no compiler'; exit 1; } ;; esac
@@ -175,6 +176,63 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
+    public void Managed_program_uses_the_runtime_of_the_dotnet_command()
+    {
+        Build("");
+        WriteScript("checkout/artifacts/barnabas/barnabas", "echo \"$DOTNET_ROOT\"");
+        Assert.Equal("/my sdk\n", Build(""));
+        Assert.Equal("/other\n", Run([new("DOTNET_ROOT", "/other")], "checkout/barnabas"));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Lock_file_that_a_restore_rewrote_causes_no_build()
+    {
+        Build("");
+        File.WriteAllText(GetPath("checkout/src/packages.lock.json"), "");
+        File.SetLastWriteTimeUtc(GetPath("checkout/src/packages.lock.json"), DateTime.UtcNow.AddMinutes(1));
+        Assert.Equal("\"ready\": version\n", Build(""));
+    }
+
+    [PeerTheory(Need.Linux)]
+    [InlineData("build", "exit 1", "does not build")]
+    [InlineData("test", "exit 0", "no test ran")]
+    [InlineData("test", "exit 134", "ended with code 134")]
+    [InlineData("test", @"printf 'Total tests: 1\n Failed: 1\n'; exit 1", "1 failed")]
+    public void Failure_of_one_project_fails_the_run(string step, string failure, string message)
+    {
+        WriteScript("bin/dotnet", $"""
+            case "$1 $2" in {step}*Client*) {failure} ;; esac
+            printf 'Total tests: 1\n Passed: 1\n'
+            """);
+        WriteScript("bin/run", "checkout/test --quick; echo \"exit code $?\"");
+        var output = Run("bin/run");
+        Assert.Contains(message, output);
+        Assert.EndsWith("3 passed, 1 failed, 0 skipped\nexit code 1\n", output);
+    }
+
+    [PeerTheory(Need.Linux)]
+    [InlineData("simulation"), InlineData("tests"), InlineData("client")]
+    public void Ctrl_C_stops_the_tests(string project)
+    {
+        WriteScript("bin/dotnet", """[ "$1" != test ] || { kill -INT 0; : >"$CALLS"; }""");
+        WriteScript("bin/interrupt", $"""
+            setsid env --default-signal=INT checkout/test --quick --only {project} &
+            wait $!
+            echo "exit code $?"
+            """);
+        Assert.Matches("(?s)waiting for the running tests.*exit code 130", Run("bin/interrupt"));
+        Assert.False(File.Exists(GetPath("calls")));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Second_run_cannot_replace_the_results_of_a_running_one()
+    {
+        WriteScript("bin/dotnet", """case "$1 $2" in test*Client*) ./test --quick --only tests >"$CALLS" 2>&1 ;; esac""");
+        Run("checkout/test", "--quick", "--only", "client");
+        Assert.Contains("another ./test is running", Assert.Single(ReadCalls()));
+    }
+
+    [PeerFact(Need.Linux)]
     public void Hanging_test_is_named()
     {
         WriteScript("bin/dotnet", """
@@ -262,6 +320,7 @@ public sealed class ScriptTests : IDisposable
         start.Environment["PATH"] = $"{GetPath("bin")}:{start.Environment["PATH"]}";
         start.Environment["CALLS"] = GetPath("calls");
         start.Environment.Remove("BARNABAS_BUILD");
+        start.Environment.Remove("DOTNET_ROOT");
         foreach (var (name, value) in environment)
         {
             start.Environment[name] = value;

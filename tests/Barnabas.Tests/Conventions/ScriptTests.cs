@@ -9,7 +9,7 @@ public sealed class ScriptTests
     /// <summary>The scripts that predate the checks.</summary>
     private static readonly string[] Unchecked =
     [
-        "test", "bench/arrivals", "bench/cluster", "bench/commands", "bench/instructions", "bench/quotas", "bench/tls",
+        "bench/arrivals", "bench/cluster", "bench/commands", "bench/instructions", "bench/quotas", "bench/tls",
         "tools/convert-schemas", "tests/Barnabas.Client.Tests/Partitioners/key_judge.py",
         .. "confluent confluent_txn kafka_python logins member read_committed txn_decide txn_history txn_offsets watch_offsets wire_answers"
             .Split(' ').Select(name => $"tests/Barnabas.Conformance/clients/python/{name}.py"),
