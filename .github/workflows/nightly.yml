@@ -28,7 +28,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - uses: actions/setup-dotnet@v5
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.401 # The lock files name the compiler packages of this SDK.
       - uses: actions/setup-node@v5
         with:
           node-version: 22
