@@ -14,7 +14,7 @@ public sealed class ArchiveTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [BrokerFact(Need.Linux)]
+    [BrokerFact(Need.Linux, Need.NativeProgram)]
     public void X64_archive_runs_as_documented()
     {
         using var runner = CreateRunnerWithArchive();
@@ -27,7 +27,7 @@ public sealed class ArchiveTests : IDisposable
             unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
     }
 
-    [BrokerFact(Need.Linux)]
+    [BrokerFact(Need.Linux, Need.NativeProgram)]
     public void Systemd_unit_finds_the_executable_and_configuration_at_the_documented_paths()
     {
         using var runner = CreateRunnerWithArchive();
@@ -41,7 +41,7 @@ public sealed class ArchiveTests : IDisposable
         Assert.True(Directory.Exists(runner.At("/var/lib/barnabas/data/greetings-0")));
     }
 
-    [BrokerFact(Need.Linux)]
+    [BrokerFact(Need.Linux, Need.NativeProgram)]
     public void Archive_credits_what_it_contains()
     {
         var unpacked = Archives.Unpack("linux-x64", _folder.Path);

@@ -9,7 +9,10 @@ internal static class Archives
     private static readonly Lazy<CommandResult> BuildResult = new(
         () => Command.Run(Checkout.At("package"), ["linux-x64"], limit: TimeSpan.FromMinutes(20)));
 
-    /// <summary>Builds the archive once, and waits for that build.</summary>
+    /// <summary>
+    /// Builds the archive once, and waits for that build. Tests cannot download the native compiler, so a caller must declare
+    /// <see cref="Need.NativeProgram"/>.
+    /// </summary>
     public static void Build() => BuildResult.Value.Succeeded();
 
     /// <summary>Unpacks the archive of a platform into a folder, and returns the directory that contains the executable.</summary>

@@ -14,7 +14,7 @@ public sealed class ContainerTests
     private const string RunningMessage = "Transitioning from RECOVERY to RUNNING";
     private const string StartedMessage = "[KafkaServer id=1] started";
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Default_configuration_has_listeners_for_the_host_and_for_other_containers()
     {
         using var container = new Container([], EntryPoint);
@@ -28,7 +28,7 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Starts_with_the_environment_of_the_Apache_Kafka_image()
     {
         using var container = new Container(
@@ -56,7 +56,7 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Starts_with_the_environment_of_the_Confluent_image()
     {
         using var container = new Container(
@@ -81,7 +81,7 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Starts_with_the_environment_that_Aspire_sets()
     {
         using var container = new Container(
@@ -100,7 +100,7 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
-    [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Mounted_configuration_file_is_used()
     {
         using var container = new Container([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {EntryPoint}");
@@ -113,7 +113,7 @@ public sealed class ContainerTests
         Assert.Equal(0, container.Stop());
     }
 
-    [BrokerTheory(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerTheory(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     [InlineData("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")]
     [InlineData(
         "KAFKA_CFG_LISTENERS=CLIENT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=CLIENT",
@@ -129,7 +129,7 @@ public sealed class ContainerTests
     /// <summary>
     /// Testcontainers starts the container with a command that waits for a script, and writes that script once it knows the mapped port.
     /// </summary>
-    [BrokerTheory(Need.Linux, Need.Root, Need.Kcat)]
+    [BrokerTheory(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     [InlineData("Java", RunningMessage, "tmp/testcontainers_start.sh", """
         #!/bin/bash
         export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093
