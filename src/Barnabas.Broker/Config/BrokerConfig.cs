@@ -107,7 +107,7 @@ public sealed class BrokerConfig
     public bool IsCordoned(string directory) =>
         Array.Exists(Items("cordoned.log.dirs"), item => item == "*" || DirectoryPath.Normalize(item) == directory);
 
-    /// <summary>Validates a value of <c>cordoned.log.dirs</c>. Returns Kafka's error message, or null if the value is valid.</summary>
+    /// <summary>Validates a value of <c>cordoned.log.dirs</c>. Returns the error message, or null if the value is valid.</summary>
     internal string? ValidateCordonedDirs(string[] items)
     {
         if (items.Contains("*"))

@@ -4,7 +4,7 @@ using Barnabas.Cluster.Groups.Share;
 
 namespace Barnabas.Broker.Config;
 
-/// <summary>Validates individual values against the type and constraints of their key, with Kafka's error messages. Stateless.</summary>
+/// <summary>Validates individual values against the type and constraints of their key. Stateless.</summary>
 public static class ConfigRules
 {
     private const string Throttled = "[partitionId]:[brokerId],[partitionId]:[brokerId],...";

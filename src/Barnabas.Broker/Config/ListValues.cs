@@ -13,7 +13,7 @@ internal static class ListValues
     /// <summary>Returns whether a list has a leading, trailing or doubled comma.</summary>
     public static bool HasEmptyItem(string value) => Array.IndexOf(ConfigRules.Items(value), "") >= 0;
 
-    /// <summary>Returns Kafka's error message for an invalid list, or null.</summary>
+    /// <summary>Returns the error message for an invalid list, or null.</summary>
     public static string? Validate(ConfigKey key, string[] items)
     {
         if (Array.IndexOf(items, "") >= 0)

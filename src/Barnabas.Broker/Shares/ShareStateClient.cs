@@ -23,7 +23,8 @@ internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, Brok
 {
     private const int RetryForMs = 10_000, RequestTimeoutMs = 10_000, MinBackoffMs = 20, MaxBackoffMs = 1_000;
 
-    private static readonly ShareStateResult Unavailable = new(ErrorCode.CoordinatorNotAvailable, "The coordinator is not available.");
+    private static readonly ShareStateResult Unavailable =
+        new(ErrorCode.CoordinatorNotAvailable, "No share coordinator responded. Retry the request.");
 
     // The calls that the next flush sends. A request names one group, and each partition at most once.
     private readonly Dictionary<(int BrokerId, ApiKey Api, string GroupId), Dictionary<SharePartitionKey, Call>> _batches = [];

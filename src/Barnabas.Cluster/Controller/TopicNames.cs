@@ -18,7 +18,7 @@ public static class TopicNames
     /// <summary>Whether the name belongs to an internal topic.</summary>
     public static bool IsInternal(string name) => InternalTopics.Find(name) is not null;
 
-    /// <summary>Returns Kafka's error message for an invalid name, or null if the name is valid.</summary>
+    /// <summary>Returns the error message for an invalid name, or null if the name is valid.</summary>
     public static string? Validate(string name)
     {
         if (name.Length == 0)

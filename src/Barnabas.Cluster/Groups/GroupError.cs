@@ -4,7 +4,7 @@ using Barnabas.Cluster.Groups.Members;
 
 namespace Barnabas.Cluster.Groups;
 
-/// <summary>An error code for a group request, with Kafka's error message.</summary>
+/// <summary>An error code for a group request, with its message.</summary>
 internal sealed record GroupError(ErrorCode Error, string? Message)
 {
     /// <summary>

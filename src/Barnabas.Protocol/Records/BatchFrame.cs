@@ -23,7 +23,7 @@ public readonly struct BatchFrame
     /// <summary>The error for the partition, or for the whole request if <see cref="FailsRequest"/> is set.</summary>
     public ErrorCode Error { get; }
 
-    /// <summary>Kafka's message for an error that fails the whole request, or null.</summary>
+    /// <summary>The message for an error that fails the whole request, or null.</summary>
     public string? Message { get; }
 
     /// <summary>Whether every partition of the request fails with <see cref="Error"/>, and nothing is appended.</summary>

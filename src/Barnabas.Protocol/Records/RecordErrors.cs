@@ -7,7 +7,7 @@ namespace Barnabas.Protocol.Records;
 public readonly record struct RecordError(int BatchIndex, string Message);
 
 /// <summary>
-/// The records of one batch that were rejected for their content, with Kafka's messages. It is allocated only for invalid batches. Owned by
+/// The records of one batch that were rejected for their content, with their messages. It is allocated only for invalid batches. Owned by
 /// the validation that creates it, and read-only afterwards.
 /// </summary>
 public sealed class RecordErrors

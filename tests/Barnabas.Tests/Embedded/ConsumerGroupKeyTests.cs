@@ -43,7 +43,7 @@ public sealed class ConsumerGroupKeyTests
         Assert.Single(Describe(client).Members);
         await AdvanceUntil(() => Describe(client).Members.Count == 0, TimeSpan.FromMilliseconds(100));
         Assert.Equal(
-            "consumer.session.timeout.ms must be in the range 5500 to 60000 inclusive.",
+            "consumer.session.timeout.ms is 5400. Use 5500 to 60000.",
             Alter(client, "consumer.session.timeout.ms", "5400"));
     }
 

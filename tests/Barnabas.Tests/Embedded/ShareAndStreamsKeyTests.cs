@@ -53,9 +53,9 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
             $"group.{kind}.min.heartbeat.interval.ms=2000", $"group.{kind}.max.heartbeat.interval.ms=48000",
             $"group.{kind}.max.session.timeout.ms=50000", $"group.{kind}.assignment.interval.ms=10",
             $"group.{kind}.min.assignment.interval.ms=10", $"group.{kind}.max.assignment.interval.ms=7000");
-        Assert.EndsWith("range 2000 to 48000 inclusive.", Alter($"{kind}.heartbeat.interval.ms", "1999"));
-        Assert.EndsWith("range 45000 to 50000 inclusive.", Alter($"{kind}.session.timeout.ms", "50001"));
-        Assert.EndsWith("range 10 to 7000 inclusive.", Alter($"{kind}.assignment.interval.ms", "9"));
+        Assert.EndsWith("Use 2000 to 48000.", Alter($"{kind}.heartbeat.interval.ms", "1999"));
+        Assert.EndsWith("Use 45000 to 50000.", Alter($"{kind}.session.timeout.ms", "50001"));
+        Assert.EndsWith("Use 10 to 7000.", Alter($"{kind}.assignment.interval.ms", "9"));
         Assert.EndsWith($"greater than {kind}.heartbeat.interval.ms", Alter($"{kind}.heartbeat.interval.ms", "45000"));
         Assert.Null(Alter($"{kind}.heartbeat.interval.ms", "2000"));
         Assert.Null(Alter($"{kind}.session.timeout.ms", "48000"));
@@ -88,7 +88,7 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         await TestServer.Until(() => JoinStreams("a").Status is []);
         JoinStreams("b");
         Assert.Equal(2, CountStandbyTasks());
-        Assert.EndsWith("less than or equal to 1", Alter("streams.num.standby.replicas", "2"));
+        Assert.EndsWith("Use 1 or less.", Alter("streams.num.standby.replicas", "2"));
         Assert.EndsWith("The only assignor is sticky.", Alter("streams.assignor.name", "other"));
         Assert.Null(Alter("streams.num.standby.replicas", "0"));
         JoinStreams("a");

@@ -15,7 +15,7 @@ internal static class DynamicKeys
         ? MirrorConfigRules.FindKey(key) is { } found ? found with { Name = name } : null
         : FindDecommissionKey(name) ?? ConfigLoader.Find(name);
 
-    /// <summary>Returns Kafka's error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
+    /// <summary>Returns the error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
     /// <param name="name">The key, with any prefixes.</param>
     /// <param name="isClusterWide">True for the cluster-wide default, false for one broker.</param>
     public static string? ValidateScope(string name, bool isClusterWide)

@@ -59,9 +59,9 @@ internal static class GroupConfigRules
         };
         var (min, max) = (FindBound($"group.{kind}.min.{bounded}"), FindBound($"group.{kind}.max.{bounded}"));
         return !(number < min || number > max) ? null
-            : min is null ? $"{name} must be less than or equal to {max}"
-            : max is null ? $"{name} must be greater than or equal to {min}"
-            : $"{name} must be in the range {min} to {max} inclusive.";
+            : min is null ? $"{name} is {number}. Use {max} or less."
+            : max is null ? $"{name} is {number}. Use {min} or more."
+            : $"{name} is {number}. Use {min} to {max}.";
 
         long? FindBound(string key) => ConfigTable.Broker.Find(key) is null ? null : broker.Long(key);
     }

@@ -17,7 +17,7 @@ internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinato
         {
             request.Complete(new ConsumerGroupHeartbeatResponse
             {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.UnsupportedVersion,
+                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.ConsumerGroupsDisabled,
             });
             return;
         }

@@ -46,7 +46,7 @@ public static class BrokerRegistrations
         {
             return new UnregisterBrokerResponse
             {
-                ErrorCode = ErrorCode.BrokerIdNotRegistered, ErrorMessage = $"Broker ID {request.BrokerId} is not currently registered",
+                ErrorCode = ErrorCode.BrokerIdNotRegistered, ErrorMessage = $"There is no broker {request.BrokerId}. Check the ID.",
             };
         }
 

@@ -68,7 +68,9 @@ public static class ManualElections
     {
         var partition = topic.Partitions[index];
         var hasLeader = type == Preferred ? partition.Leader == partition.Replicas[0] : partition.Leader != PartitionImage.NoLeader;
-        return hasLeader ? new ApiError(ErrorCode.ElectionNotNeeded, "Leader election not needed for topic partition.")
+
+        // kafka-leader-election prints the last two messages to standard output, so they are Kafka's.
+        return hasLeader ? new ApiError(ErrorCode.ElectionNotNeeded, "The partition already has a suitable leader.")
             : type == Preferred
                 ? election.ElectPreferred(topic, index, decision) ? ApiError.None
                     : new ApiError(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.")

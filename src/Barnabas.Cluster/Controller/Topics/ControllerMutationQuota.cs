@@ -45,7 +45,7 @@ internal sealed class ControllerMutationQuota(QuotaAccount? account, bool isStri
         if (isStrict && account.GetWaitUs(nowUs) is > 0 and var waitUs)
         {
             _waitUs = waitUs;
-            return new ApiError(ErrorCode.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.");
+            return new ApiError(ErrorCode.ThrottlingQuotaExceeded, "controller_mutation_rate is used up. Retry after the throttle time.");
         }
 
         waitUs = account.Charge(partitions, nowUs);

@@ -54,9 +54,9 @@ public sealed class ConfigEditsTests
 
     [Theory]
     [InlineData("consumer.session.timeout.ms", "1",
-        "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.")]
+        "consumer.session.timeout.ms is 1. Use 45000 to 60000.")]
     [InlineData("consumer.heartbeat.interval.ms", "15001",
-        "consumer.heartbeat.interval.ms must be in the range 5000 to 15000 inclusive.")]
+        "consumer.heartbeat.interval.ms is 15001. Use 5000 to 15000.")]
     [InlineData("foo", "1", "Unknown group config name: foo")]
     [InlineData("consumer.session.timeout.ms", "50000", null)]
     public void Group_config_must_be_within_the_broker_limits(string name, string value, string? message)

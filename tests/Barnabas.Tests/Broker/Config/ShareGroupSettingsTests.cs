@@ -67,8 +67,8 @@ public sealed class ShareGroupSettingsTests
     }
 
     [Theory]
-    [InlineData("share.release.backoff.ms must be less than or equal to 60000", "share.release.backoff.ms=60001")]
-    [InlineData("share.release.backoff.max.ms must be less than or equal to 60000", "share.release.backoff.max.ms=60001")]
+    [InlineData("share.release.backoff.ms is 60001. Use 60000 or less.", "share.release.backoff.ms=60001")]
+    [InlineData("share.release.backoff.max.ms is 60001. Use 60000 or less.", "share.release.backoff.max.ms=60001")]
     [InlineData(
         "must be greater than or equal to share.release.backoff.ms", "share.release.backoff.ms=9", "share.release.backoff.max.ms=8")]
     [InlineData("off, fixed, exponential", "share.release.backoff.mode=linear")]

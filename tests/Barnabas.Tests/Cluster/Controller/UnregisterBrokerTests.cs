@@ -25,7 +25,7 @@ public sealed class UnregisterBrokerTests
         using var fixture = new QuorumFixture().Format().Start();
         var response = Unregister(fixture, 77);
         Assert.Equal(ErrorCode.BrokerIdNotRegistered, response.ErrorCode);
-        Assert.Equal("Broker ID 77 is not currently registered", response.ErrorMessage);
+        Assert.Equal("There is no broker 77. Check the ID.", response.ErrorMessage);
         fixture.Stop();
     }
 
