@@ -12,21 +12,7 @@ namespace Barnabas.Conformance.WireDiff;
 public sealed class DifferenceTests
 {
     private const int MaxDocumentedDifferences = 15;
-    private const int HarmlessRequests = 205;
-
-    /// <summary>The APIs whose responses are compared. harmless.jsonl also has requests for APIs that are not supported yet.</summary>
-    private static readonly HashSet<string> Compared =
-    [
-        "ApiVersions", "Metadata", "DescribeCluster", "DescribeTopicPartitions", "CreateTopics", "DeleteTopics", "CreatePartitions",
-        "DescribeConfigs", "AlterConfigs", "IncrementalAlterConfigs", "ListConfigResources", "Produce", "Fetch", "ListOffsets",
-        "OffsetForLeaderEpoch", "DeleteRecords", "InitProducerId", "DescribeProducers", "DescribeLogDirs", "FindCoordinator",
-        "JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "OffsetCommit", "OffsetFetch", "OffsetDelete", "ListGroups",
-        "DescribeGroups", "DeleteGroups", "WriteTxnMarkers", "DescribeQuorum", "UpdateFeatures", "AlterReplicaLogDirs",
-        "AlterPartitionReassignments", "ListPartitionReassignments", "ConsumerGroupHeartbeat", "ConsumerGroupDescribe",
-        "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "TxnOffsetCommit", "DescribeTransactions", "ListTransactions",
-        "DescribeAcls", "CreateAcls", "DeleteAcls", "ElectLeaders", "DescribeClientQuotas", "DescribeUserScramCredentials",
-        "DescribeDelegationToken", "UnregisterController",
-    ];
+    private const int HarmlessRequests = 209;
 
     [BrokerFact(Need.Kafka, Need.ConfluentPython)]
     public void Responses_differ_from_Kafka_only_as_documented()
@@ -34,9 +20,7 @@ public sealed class DifferenceTests
         using var folder = new TempFolder();
         using var kafka = new WireBroker(BrokerKind.Kafka44);
         using var other = new WireBroker(Target.Kind);
-        var harmless = folder.At("harmless.jsonl");
-        File.WriteAllLines(harmless, File.ReadLines(WireLab.At("harmless.jsonl")).Where(IsCompared));
-
+        var harmless = WireLab.At("harmless.jsonl");
         var causes = ReadCauses();
         var unlisted = new Dictionary<string, List<int>>(); // Maps each difference to the versions in which it occurs.
         string[] names = ["log.jsonl", "groups.jsonl", "consumer.jsonl", "admin.jsonl", "transactions.jsonl", "hostile.jsonl"];
@@ -66,18 +50,6 @@ public sealed class DifferenceTests
             .Select(line => line.Split('|')[1].Trim()).ToList();
         Assert.InRange(rows.Count, 0, MaxDocumentedDifferences);
         Assert.All(ReadCauses(), cause => Assert.Contains(cause.Row, rows));
-    }
-
-    /// <summary>Whether a line is a request for a compared API.</summary>
-    private static bool IsCompared(string line)
-    {
-        if (!line.StartsWith('{'))
-        {
-            return false;
-        }
-
-        var api = JsonDocument.Parse(line).RootElement.GetProperty("api");
-        return api.ValueKind == JsonValueKind.String && Compared.Contains(api.GetString()!);
     }
 
     /// <summary>
