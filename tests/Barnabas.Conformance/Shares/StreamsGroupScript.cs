@@ -140,8 +140,7 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         var kept = Beat("revocation", "a", epoch).ActiveTasks![0].SubtopologyId;
         Beat("the task is not released yet", "b", next);
         transcript.Record("reconciling group", Describe(), 1);
-        Change standby = request => request.StandbyTasks = [new() { SubtopologyId = "1", Partitions = [0] }];
-        Beat("the task is reported as revoked", "a", epoch, Owning(kept) + standby);
+        Beat("the task is reported as revoked", "a", epoch, Owning(kept));
         Beat("the task has moved", "b", next);
         Beat("fenced epoch", "a", epoch, Owning("0", "1"));
         Commits("a", epoch, next, (Source, 0), ("repartition", 0));

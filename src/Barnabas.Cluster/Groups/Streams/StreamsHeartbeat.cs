@@ -41,9 +41,7 @@ internal sealed class StreamsHeartbeat(
             group.EndpointEpoch++;
         }
 
-        // The response that had the tasks may have been lost, in which case no member would ever run them.
-        var reportsOtherTasks = admission.Owned is { } owned && !owned.SequenceEqual(draft.Sender.Tasks);
-        return CreateResponse(draft, includesTasks: IsJoin || hasOtherTasks || reportsOtherTasks);
+        return CreateResponse(draft, includesTasks: IsJoin || hasOtherTasks);
     }
 
     /// <summary>Drops the soft state of a join that failed, or passes it to the group object that the replay of a join created.</summary>

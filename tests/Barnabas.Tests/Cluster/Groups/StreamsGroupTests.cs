@@ -44,7 +44,7 @@ public sealed class StreamsGroupTests
         Assert.Equal("3 []", Join("b"));
         Assert.Equal("2 [0_0 1_0]", Heartbeat("a", 2));
         _fixture = Create(log: _fixture);
-        Assert.Equal("2 [0_0 1_0]", Heartbeat("a", 2, AllTasks));
+        Assert.Equal("2", Heartbeat("a", 2, AllTasks));
         Assert.Equal("3", Heartbeat("b", 3));
         Assert.Equal("3", Heartbeat("a", 2, "0_0 1_0"));
         Assert.Equal("3 [0_1 1_1]", Heartbeat("b", 3));
