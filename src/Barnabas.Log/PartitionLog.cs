@@ -228,6 +228,9 @@ public sealed class PartitionLog
     public bool IsDuplicate(in RecordBatchHeader header) => header.HasProducerId
         && _producers.Validate(header, default, AppendOrigin.Client, out var duplicate) == ErrorCode.None && duplicate is not null;
 
+    /// <summary>Returns whether the log has the state with which it validates the producer's sequence numbers.</summary>
+    public bool HasProducer(long producerId) => _producers.Contains(producerId);
+
     /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
     public (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) =>
         _producers.GetTransactionState(producerId, epoch);

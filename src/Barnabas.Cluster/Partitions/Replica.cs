@@ -30,6 +30,7 @@ public sealed class Replica
     private ReplicaState _state;
     private ReplicaFailure? _failure;
     private FinalRejections? _finalRejections;
+    private FirstSequences? _firstSequences;
     private LogView _publishedView;
     private long _highWatermark;
     private bool _touched;
@@ -58,6 +59,7 @@ public sealed class Replica
         {
             // The leader epoch continues, so nothing fences the requests that the replaced replica has sent or rejected.
             Followers.Inherit(replaced.Followers);
+            _firstSequences = replaced._firstSequences;
             _finalRejections = replaced._finalRejections;
             _isHandingOver = replaced._isHandingOver;
         }
@@ -675,7 +677,7 @@ public sealed class Replica
     /// <summary>
     /// Returns whether the batch's transaction allows the append. If not, the part is either held for verification, or rejected with
     /// NOT_ENOUGH_REPLICAS because a marker arrived during verification. That marker may belong to the previous transaction, and the
-    /// client's retry triggers a new verification.
+    /// client's retry triggers a new verification. A verified batch must also satisfy <see cref="FirstSequences"/>.
     /// </summary>
     private bool CanJoinTransaction(PartitionAppend part)
     {
@@ -686,20 +688,29 @@ public sealed class Replica
             return true;
         }
 
-        if (part.Check == TransactionCheck.Passed)
+        var firstSequences = _log.HasProducer(part.Header.ProducerId) ? null : _firstSequences ??= new FirstSequences();
+        if (part.Check != TransactionCheck.Passed)
         {
-            if (part.Guard.IsValid(this, part.Header.ProducerId))
-            {
-                return true;
-            }
+            firstSequences?.OnHeld(part);
+            part.Guard = guard;
+            part.IsHeld = true;
+            return false;
+        }
 
+        if (!part.Guard.IsValid(this, part.Header.ProducerId))
+        {
             part.Reject(ErrorCode.NotEnoughReplicas);
             return false;
         }
 
-        part.Guard = guard;
-        part.IsHeld = true;
-        return false;
+        if (firstSequences?.TryStart(part) == false)
+        {
+            part.Reject(ErrorCode.OutOfOrderSequenceNumber);
+            part.LogStartOffset = View.LogStartOffset;
+            return false;
+        }
+
+        return true;
     }
 
     private Action<IOException> CreateReadListener(LogGeneration generation) => error =>

@@ -39,6 +39,9 @@ public enum TransactionCheck : byte
     /// <summary>The coordinator must verify the batch, unless the transaction is already open on the partition.</summary>
     Required,
 
+    /// <summary>Like <see cref="Required"/>, for a client that starts each transaction with sequence number 0.</summary>
+    RequiredFromZero,
+
     /// <summary>The coordinator has verified the batch.</summary>
     Passed,
 }

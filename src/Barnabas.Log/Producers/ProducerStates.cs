@@ -82,6 +82,8 @@ internal sealed class ProducerStates
         return new AbortedTransaction(completed.ProducerId, completed.FirstOffset, completed.LastOffset, stable);
     }
 
+    internal bool Contains(long producerId) => _entries.ContainsKey(producerId);
+
     /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
     internal (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) =>
         _entries.TryGetValue(producerId, out var entry)

@@ -26,15 +26,16 @@ internal sealed class TransactionProducer(WireClient connection)
         initialized => initialized.ErrorCode == ErrorCode.None,
         $"the producer of {id}");
 
-    /// <summary>Produces the record "ID-SEQUENCE", which adds the partition to the transaction.</summary>
+    /// <summary>Produces the record "ID-SEQUENCE", which adds the partition to the transaction, if there is one.</summary>
     public ProduceResponse.PartitionProduceResponse Produce(
-        string id, InitProducerIdResponse producer, int sequence, int partition, bool asPlainBatch = false)
+        string? id, InitProducerIdResponse producer, int sequence, int partition, bool asPlainBatch = false)
     {
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
         batch.Begin(new BatchOptions
         {
-            ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, BaseSequence = sequence, IsTransactional = true,
+            ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, BaseSequence = sequence,
+            IsTransactional = id is not null,
         });
         batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, Encoding.ASCII.GetBytes($"{id}-{sequence}"));
         batch.End();
@@ -52,6 +53,22 @@ internal sealed class TransactionProducer(WireClient connection)
             response => response.ErrorCode is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas
                 or ErrorCode.NotLeaderOrFollower),
             "a produce response");
+    }
+
+    /// <summary>Adds a partition to the transaction, as clients do before Produce version 12.</summary>
+    public void AddPartition(string id, InitProducerIdResponse producer, int partition)
+    {
+        var request = new AddPartitionsToTxnRequest
+        {
+            V3AndBelowTransactionalId = id,
+            V3AndBelowProducerId = producer.ProducerId,
+            V3AndBelowProducerEpoch = producer.ProducerEpoch,
+            V3AndBelowTopics = [new() { Name = "t", Partitions = [partition] }],
+        };
+        Until(
+            () => connection.Call<AddPartitionsToTxnResponse>(request, 3).ResultsByTopicV3AndBelow[0].ResultsByPartition[0],
+            result => result.PartitionErrorCode == ErrorCode.None,
+            "the added partition");
     }
 
     public EndTxnResponse End(string id, InitProducerIdResponse producer, bool commit) => connection.Call<EndTxnResponse>(

@@ -11,9 +11,7 @@ internal struct ProduceTransactionState(in ProduceRequestView view, TransactionV
     public const string MultipleProducersMessage =
         "The request mixes transactional producers. Send a separate request for each producer ID.";
 
-    private readonly TransactionCheck _check = view.HasTransactionalId && verifier.IsRequired(view.Version)
-        ? TransactionCheck.Required
-        : TransactionCheck.None;
+    private readonly TransactionCheck _check = view.HasTransactionalId ? verifier.GetCheck(view.Version) : TransactionCheck.None;
 
     private long _producerId = -1;
 

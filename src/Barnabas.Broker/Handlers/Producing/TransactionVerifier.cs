@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;
 
@@ -21,10 +22,18 @@ internal sealed class TransactionVerifier(
     private const short FirstCommitWithImplicitAdd = 5, FirstCommitWithAbortable = 4;
 
     /// <summary>
-    /// Whether a Produce request of this version must be verified with the coordinator. Versions that add partitions implicitly always
-    /// must, even if verification is disabled.
+    /// Returns the verification that a Produce request of this version needs. Versions that add partitions implicitly always need it, even
+    /// if verification is disabled.
     /// </summary>
-    public bool IsRequired(short produceVersion) => produceVersion >= FirstProduceWithImplicitAdd || isEnabled();
+    public TransactionCheck GetCheck(short produceVersion)
+    {
+        if (produceVersion >= FirstProduceWithImplicitAdd)
+        {
+            return TransactionCheck.RequiredFromZero;
+        }
+
+        return isEnabled() ? TransactionCheck.Required : TransactionCheck.None;
+    }
 
     /// <summary>Whether a TxnOffsetCommit request of this version must be verified with the coordinator.</summary>
     public bool IsRequiredForOffsets(short commitVersion) => commitVersion >= FirstCommitWithImplicitAdd || isEnabled();

@@ -74,6 +74,25 @@ public sealed class TransactionGuardTests : IDisposable
         Assert.Equal(ErrorCode.NotEnoughReplicas, part.Error);
     }
 
+    [Theory]
+    [InlineData(0, false, ErrorCode.OutOfOrderSequenceNumber)]
+    [InlineData(1, false, ErrorCode.None)]
+    [InlineData(0, true, ErrorCode.None)]
+    public void Unverified_batch_blocks_later_sequences_only_in_its_epochs(short producerEpoch, bool isReelected, ErrorCode expected)
+    {
+        Append(Part(sequence: 5));
+        if (isReelected)
+        {
+            _fixture.UpdateState(state => state with { LeaderEpoch = 6, PartitionEpoch = 2 });
+        }
+
+        var next = Part(sequence: 6, producerEpoch);
+        Append(next);
+        next.Check = TransactionCheck.Passed;
+        Append(next);
+        Assert.Equal(expected, next.Error);
+    }
+
     [Fact]
     public void Open_transaction_of_another_epoch_does_not_skip_verification()
     {

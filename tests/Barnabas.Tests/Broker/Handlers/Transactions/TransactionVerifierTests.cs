@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Producing;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;
 
@@ -17,7 +18,7 @@ public sealed class TransactionVerifierTests
     public void Implicit_partition_add_cannot_be_disabled(short produce, short commit, bool isEnabled, bool expected)
     {
         var verifier = new TransactionVerifier((_, _) => { }, () => isEnabled, 100);
-        Assert.Equal((expected, expected), (verifier.IsRequired(produce), verifier.IsRequiredForOffsets(commit)));
+        Assert.Equal((expected, expected), (verifier.GetCheck(produce) != TransactionCheck.None, verifier.IsRequiredForOffsets(commit)));
     }
 
     [Theory]
