@@ -11,8 +11,8 @@ public static class Checkout
     /// <summary>The up-to-date executable. Outside <c>./test</c>, the first use builds it or fails the test.</summary>
     public static string Program => BuiltProgram.Value;
 
-    /// <summary>The path at which <c>./barnabas</c> builds the executable.</summary>
-    internal static string ProgramPath => At("artifacts/barnabas/barnabas");
+    /// <summary>BARNABAS_PROGRAM if it is set, and otherwise the path at which <c>./barnabas</c> builds the executable.</summary>
+    internal static string ProgramPath => At(Environment.GetEnvironmentVariable("BARNABAS_PROGRAM") ?? "artifacts/barnabas/barnabas");
 
     /// <summary>Resolves a path with forward slashes relative to <see cref="Root"/>.</summary>
     public static string At(string relative) => Path.Combine(Root, relative.Replace('/', Path.DirectorySeparatorChar));
