@@ -45,7 +45,7 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
     public void ACL_and_election_tools_work_without_an_authorizer_or_pending_elections()
     {
         var acls = fixture.Tools.RunWithInput("", "acls", "--bootstrap-server", Broker.Bootstrap, "--list");
-        Assert.Contains("SecurityDisabledException: No Authorizer is configured", acls.Text + acls.Errors);
+        Assert.Contains("SecurityDisabledException: ACLs are disabled", acls.Text + acls.Errors);
         var elected = fixture.RunTool("leader-election", "--election-type", "preferred", "--all-topic-partitions");
         Assert.DoesNotContain("Exception", elected);
     }

@@ -20,7 +20,7 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
         {
             ClassicGroup group => Describe(group),
             null => NotFound($"Group {groupId} not found."),
-            _ => NotFound($"Group {groupId} is not a classic group."),
+            _ => NotFound($"DescribeGroups covers only classic groups, and {groupId} has another type."),
         };
 
     /// <inheritdoc/>

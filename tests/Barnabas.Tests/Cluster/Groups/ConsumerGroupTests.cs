@@ -227,7 +227,7 @@ public sealed class ConsumerGroupTests
         fixture.Leave("g", (member, null));
         Assert.Equal("2 [a 0 1 2 3]", fixture.JoinConsumerGroup("g", "m1", "a").Summarize("a"));
         Assert.Equal(["g consumer Stable"], fixture.List().Select(entry => $"{entry.GroupId} {entry.GroupType} {entry.GroupState}"));
-        Assert.Equal("Group g is not a classic group.", fixture.Describe("g").ErrorMessage);
+        Assert.Equal("DescribeGroups covers only classic groups, and g has another type.", fixture.Describe("g").ErrorMessage);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, fixture.Join(GroupFixture.Request("g", type: "connect")).Result.ErrorCode);
         fixture.CommitOffset("g", "a", 0, 7, "m1", 2);
         fixture.ConsumerHeartbeat("g", "m1", -1, null);

@@ -11,11 +11,11 @@ public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<D
     /// <summary>
     /// Kafka's error message for a cluster without an authorizer. Tools such as MirrorMaker skip ACLs when they receive this error.
     /// </summary>
-    internal const string NoAuthorizerMessage = "No Authorizer is configured.";
+    internal const string NoAuthorizerMessage = "ACLs are disabled. Set authorizer.class.name on all nodes to enable them.";
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeAclsRequest message) => request.Complete(context.Authorizer is null
-        ? new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = "No Authorizer is configured on the broker" }
+        ? new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = NoAuthorizerMessage }
         : CreateResponse(context.Image.Security, message));
 
     /// <summary>Creates the response from the stored ACLs, grouped by resource pattern.</summary>
