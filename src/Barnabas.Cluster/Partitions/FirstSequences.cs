@@ -1,3 +1,5 @@
+using Barnabas.Log;
+
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
@@ -25,16 +27,16 @@ internal sealed class FirstSequences
         _lowest[GetKey(part)] = Math.Min(sequence, _lowest.GetValueOrDefault(GetKey(part), sequence));
     }
 
-    /// <summary>Returns whether a verified batch has no missing predecessor. If so, the log tracks its producer from then on.</summary>
-    public bool TryStart(PartitionAppend part)
-    {
-        if (_lowest.TryGetValue(GetKey(part), out var lowest) && part.Header.BaseSequence > lowest)
-        {
-            return false;
-        }
+    /// <summary>Returns whether a verified batch has no missing predecessor.</summary>
+    public bool CanStart(PartitionAppend part) => part.Header.BaseSequence <= _lowest.GetValueOrDefault(GetKey(part), int.MaxValue);
 
-        _lowest.Remove(GetKey(part));
-        return true;
+    /// <summary>Forgets a producer that the log now tracks. Its entry would otherwise block it after the log has expired it.</summary>
+    public void OnAppended(PartitionAppend part)
+    {
+        if (_lowest.Count > 0 && part.Origin == AppendOrigin.Client)
+        {
+            _lowest.Remove(GetKey(part));
+        }
     }
 
     private static (long, short, int) GetKey(PartitionAppend part) => (part.Header.ProducerId, part.Header.ProducerEpoch, part.LeaderEpoch);

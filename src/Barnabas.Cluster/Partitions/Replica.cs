@@ -275,6 +275,7 @@ public sealed class Replica
         if (part.Error == ErrorCode.None)
         {
             Touch();
+            _firstSequences?.OnAppended(part);
             if (!result.IsDuplicate)
             {
                 StateMachine?.OnAppended(part.Batch.Span);
@@ -703,7 +704,7 @@ public sealed class Replica
             return false;
         }
 
-        if (firstSequences?.TryStart(part) == false)
+        if (firstSequences?.CanStart(part) == false)
         {
             part.Reject(ErrorCode.OutOfOrderSequenceNumber);
             part.LogStartOffset = View.LogStartOffset;

@@ -94,6 +94,27 @@ public sealed class TransactionGuardTests : IDisposable
     }
 
     [Fact]
+    public void Expired_producer_continues_although_a_marker_interrupted_its_first_verification()
+    {
+        Append(Part(sequence: 0));
+        Append(Marker());
+        Assert.Equal(ErrorCode.None, AppendVerified(sequence: 0));
+        Append(Marker());
+        _fixture.Turn(() => _fixture.Replica.Log.ExpireProducers(long.MaxValue / 2));
+        Assert.Equal(ErrorCode.None, AppendVerified(sequence: 1));
+    }
+
+    [Fact]
+    public void Verified_batch_that_the_log_rejects_is_not_overtaken()
+    {
+        _fixture.UpdateState(state => state with { Config = state.Config with { MaxMessageBytes = 10 } });
+        Assert.Equal(ErrorCode.MessageTooLarge, AppendVerified(sequence: 0));
+        _fixture.UpdateState(state => state with { Config = LogConfig.Default });
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, AppendVerified(sequence: 1));
+        Assert.Equal(ErrorCode.None, AppendVerified(sequence: 0));
+    }
+
+    [Fact]
     public void Open_transaction_of_another_epoch_does_not_skip_verification()
     {
         var first = Part(sequence: 0);
@@ -138,6 +159,15 @@ public sealed class TransactionGuardTests : IDisposable
     private PartitionAppend Marker(long producerId = 77) => Marker(_fixture.Replica, producerId);
 
     private void Append(PartitionAppend part) => _fixture.Turn(() => _fixture.Replica.Append(part));
+
+    private ErrorCode AppendVerified(int sequence)
+    {
+        var part = Part(sequence);
+        Append(part);
+        part.Check = TransactionCheck.Passed;
+        Append(part);
+        return part.Error;
+    }
 
     private PartitionAppend Part(int sequence, short epoch = 0)
     {
