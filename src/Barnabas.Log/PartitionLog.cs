@@ -454,10 +454,10 @@ public sealed class PartitionLog
             : _backlog.TakeOldest(Active.BaseOffset, _generation, _epochs);
     }
 
-    /// <summary>Advances the recovery point after a job has run, unless the log was truncated in the meantime.</summary>
+    /// <summary>Advances the recovery point after a job has run, unless a truncation has removed any of its records.</summary>
     public void CompleteFlush(FlushJob job)
     {
-        if (job.Generation == _generation)
+        if (job.Generation!.FindLowestTruncation(_generation) >= job.EndOffset)
         {
             RecoveryPoint = Math.Max(RecoveryPoint, job.EndOffset);
         }
@@ -659,11 +659,18 @@ public sealed class PartitionLog
 
     private void ReloadProducers()
     {
-        var before = _producers.Transactions;
+        var before = _producers;
         _hasStaleProducers = true; // Remains set if the load throws.
         _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd, _promotedEnd);
         _hasStaleProducers = false;
-        _producers.Transactions.KeepCompleted(before, _logEnd);
+        _producers.Transactions.KeepCompleted(before.Transactions, _logEnd);
+
+        // A producer of a mirror's source may have the ID of a local producer.
+        if (!_hasSourceProducers)
+        {
+            _producers.TakeEarlierBatches(before);
+        }
+
         _hasSourceProducers = _logEnd <= _promotedEnd;
     }
 

@@ -253,7 +253,7 @@ public sealed class MetadataLog
     /// </summary>
     public FlushJob BeginFlush() => _log.BeginFlush(includeActive: true);
 
-    /// <summary>Advances <see cref="StoredOffset"/> after a successful flush, unless the log was truncated in between.</summary>
+    /// <summary>Advances <see cref="StoredOffset"/> after a successful flush, unless its records were truncated in between.</summary>
     public void CompleteFlush(FlushJob job) => _log.CompleteFlush(job);
 
     /// <summary>Advances the high watermark.</summary>

@@ -24,7 +24,7 @@ public sealed class FlushJob
     public long EndOffset { get; internal init; }
 
     /// <summary>
-    /// The log's truncation count when the job was created. A job from before a truncation must not advance the recovery point.
+    /// The log's generation when the job was created. A job whose records were truncated since must not advance the recovery point.
     /// </summary>
     internal LogGeneration? Generation { get; init; }
 

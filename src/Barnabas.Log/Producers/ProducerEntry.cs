@@ -69,12 +69,20 @@ internal sealed class ProducerEntry(long producerId)
         _count = (byte)Math.Min(_count + 1, MaxEarlierBatches + 1);
     }
 
-    /// <summary>Takes the earlier batches from a closed log's entry, if both entries end with the same batch.</summary>
-    internal void TakeEarlierBatches(ProducerEntry closed)
+    /// <summary>Takes the batches that precede the latest one from the producer's entry before a close or a truncation.</summary>
+    internal void TakeEarlierBatches(ProducerEntry before)
     {
-        if (_count > 0 && closed._count > _count && closed.Epoch == Epoch && closed._last.LastOffset == _last.LastOffset)
+        if (_count == 0 || before._count <= _count || before.Epoch != Epoch)
         {
-            (_earlier, _count, _next) = (closed._earlier, closed._count, closed._next);
+            return;
+        }
+
+        var earlier = before.GetBatches().TakeWhile(batch => batch.LastOffset < _last.LastOffset).ToList();
+        if (earlier.Count >= _count)
+        {
+            earlier.Add(_last);
+            (_count, _next) = (0, 0);
+            earlier.ForEach(batch => Add(batch));
         }
     }
 
@@ -98,6 +106,15 @@ internal sealed class ProducerEntry(long producerId)
 
         found = default;
         return false;
+    }
+
+    // The oldest batch is first.
+    private IEnumerable<ProducerBatch> GetBatches()
+    {
+        for (var age = _count - 1; age >= 0; age--)
+        {
+            yield return age == 0 ? _last : _earlier![(_next - age + MaxEarlierBatches) % MaxEarlierBatches];
+        }
     }
 
     private static bool Matches(in ProducerBatch batch, int baseSequence, int lastSequence) =>

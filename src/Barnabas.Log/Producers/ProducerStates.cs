@@ -21,10 +21,10 @@ internal sealed class ProducerStates
 
     internal IEnumerable<ProducerEntry> Entries => _entries.Values;
 
-    /// <summary>Takes the batches that a snapshot omits from the state with which this log was closed.</summary>
-    internal void TakeEarlierBatches(ProducerStates closed)
+    /// <summary>Takes the batches that a snapshot omits from the state before this log was closed or truncated.</summary>
+    internal void TakeEarlierBatches(ProducerStates before)
     {
-        foreach (var entry in closed.Entries)
+        foreach (var entry in before.Entries)
         {
             _entries.GetValueOrDefault(entry.ProducerId)?.TakeEarlierBatches(entry);
         }

@@ -1,6 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log;
+using Barnabas.Log.Retention;
+using Barnabas.Log.WriteAhead;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Corruption;
@@ -13,20 +15,25 @@ namespace Barnabas.Tests.Log;
 /// </summary>
 public sealed class InterruptedChangeTests
 {
-    public static TheoryData<string, bool> Cases()
+    public static TheoryData<string, bool, bool> Cases()
     {
-        var cases = new TheoryData<string, bool>();
-        foreach (var change in "append append-with-roll replicate roll truncate restart-inside restart-above".Split(' '))
+        var cases = new TheoryData<string, bool, bool>();
+        foreach (var change in "append append-with-roll replicate roll expire truncate restart-inside restart-above".Split(' '))
         {
-            cases.Add(change, false);
-            cases.Add(change, true);
+            cases.Add(change, false, false);
+            cases.Add(change, true, false);
+            if (!IsTruncation(change))
+            {
+                cases.Add(change, false, true);
+                cases.Add(change, true, true);
+            }
         }
 
         return cases;
     }
 
     [Theory, MemberData(nameof(Cases))]
-    public void Recovered_log_equals_an_undisturbed_and_a_reopened_log(string change, bool preallocatesAndCompacts)
+    public void Recovered_log_equals_an_undisturbed_and_a_reopened_log(string change, bool preallocatesAndCompacts, bool isInJournal)
     {
         var config = LogConfig.Default with
         {
@@ -37,10 +44,10 @@ public sealed class InterruptedChangeTests
         };
         var differences = new List<string>();
         var first = 1;
-        for (; Run(change, config, [first], differences); first++)
+        for (; Run(change, config, isInJournal, [first], differences); first++)
         {
             var second = first + 1;
-            while (Run(change, config, [first, second], differences))
+            while (Run(change, config, isInJournal, [first, second], differences))
             {
                 second++;
             }
@@ -51,11 +58,17 @@ public sealed class InterruptedChangeTests
     }
 
     // Returns whether all the calls were reached.
-    private static bool Run(string change, LogConfig config, int[] failingCalls, List<string> differences)
+    private static bool Run(string change, LogConfig config, bool isInJournal, int[] failingCalls, List<string> differences)
     {
         var disk = new FaultyDisk(new MemoryDisk()) { PartialWriteBytes = 100 };
         using var actual = Create(disk, config);
         using var expected = Create(new MemoryDisk(), config);
+        if (isInJournal)
+        {
+            AppendToJournal(actual);
+            expected.Append(epoch: 2);
+        }
+
         var (count, failures) = (0, new List<string>());
         disk.BeforeRead = path => disk.Before?.Invoke("read", path);
         disk.BeforeLength = path => disk.Before?.Invoke("length", path);
@@ -72,7 +85,7 @@ public sealed class InterruptedChangeTests
             return false;
         }
 
-        if (change is "truncate" or "restart-inside" or "restart-above")
+        if (IsTruncation(change))
         {
             // A failed truncation is never rewound. The follower repeats it after the next startup.
             disk.Before = null;
@@ -117,15 +130,33 @@ public sealed class InterruptedChangeTests
         return fixture;
     }
 
+    private static bool IsTruncation(string change) => change is "truncate" or "restart-inside" or "restart-above";
+
+    private static void AppendToJournal(LogFixture fixture)
+    {
+        using var journal = JournalFile.Create(fixture.Disk, Path.GetDirectoryName(fixture.Directory)!, number: 1, salt: 1);
+        var (buffer, batch) = (new JournalBuffer(1_000), LogFixture.Batch(1, new BatchOptions()));
+        var lease = LogFixture.Lease(batch);
+        fixture.Log.AppendAsLeader(lease.Piece(0, batch.Length), leaderEpoch: 2, fixture.NowMs);
+        buffer.TryAdd(fixture.Log, new Uuid(1, 1), isDurable: true);
+        buffer.WriteFrame(journal);
+        journal.Sync();
+        lease.Release();
+        fixture.Log.Publish(fixture.Log.LogEndOffset);
+        Assert.True(fixture.Log.HasCachedBytes);
+    }
+
     private static void Apply(string change, LogFixture fixture)
     {
+        var end = fixture.Log.LogEndOffset;
         Action apply = change switch
         {
             "append" => () => fixture.Append(LogFixture.Marker(3, 0, isAbort: true), epoch: 3),
             "append-with-roll" => () => fixture.Append(LargeBatch(0), epoch: 3),
             "replicate" => () =>
-                fixture.AppendVerbatim([.. LogFixture.Marker(3, 0, isAbort: true, 10, 3), .. LargeBatch(11), .. LargeBatch(12)]),
+                fixture.AppendVerbatim([.. LogFixture.Marker(3, 0, isAbort: true, end, 3), .. LargeBatch(end + 1), .. LargeBatch(end + 2)]),
             "roll" => () => fixture.Log.Roll(fixture.NowMs),
+            "expire" => () => fixture.Log.Delete(RetentionPlan.Create(fixture.Log.View, LogConfig.Default, long.MaxValue)!, fixture.NowMs),
             "truncate" => () => fixture.Log.TruncateTo(5),
             _ => () => fixture.Log.TruncateFully(change == "restart-inside" ? 5 : 20, fixture.NowMs),
         };

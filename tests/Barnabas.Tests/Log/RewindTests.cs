@@ -59,6 +59,31 @@ public sealed class RewindTests
         Assert.Equal([3, 1, 2], LogFixture.ReadAll(fixture.Log.View, 0).Select(h => h.RecordCount));
     }
 
+    [Theory, InlineData(2), InlineData(4), InlineData(7)]
+    public void Retries_of_batches_before_a_snapshot_are_duplicates_after_a_rewind(int stored)
+    {
+        var disk = new FaultyDisk(new FileDisk());
+        using var fixture = new LogFixture { Disk = disk };
+        for (var sequence = 0; sequence < stored; sequence++)
+        {
+            fixture.Append(1, Producer(sequence));
+        }
+
+        fixture.Log.Roll(fixture.NowMs);
+        fixture.Log.BeginFlush(includeActive: false).Run();
+        disk.Before = (call, path) => FailIf(call == "write", path);
+        Assert.Throws<DiskFullException>(() => fixture.Append(1, Producer(stored)));
+        disk.Before = null;
+        fixture.Log.Rewind();
+
+        // A producer has at most five batches in flight.
+        for (var sequence = Math.Max(0, stored - 4); sequence <= stored; sequence++)
+        {
+            var result = fixture.Append(1, Producer(sequence));
+            Assert.Equal((ErrorCode.None, sequence, sequence < stored), (result.ErrorCode, result.BaseOffset, result.IsDuplicate));
+        }
+    }
+
     [Fact]
     public void Log_that_has_failed_for_another_reason_stays_failed()
     {

@@ -34,6 +34,36 @@ public sealed class MetadataDiskFullTests
     }
 
     [Fact]
+    public void Change_commits_although_a_later_change_is_rejected_during_its_flush()
+    {
+        using var fixture = StartController(new MetadataLogConfig());
+        var writes = 0;
+        FailWithDiskFull((call, path) => call == "write" && path.EndsWith(".log", StringComparison.Ordinal) && ++writes > 1);
+        fixture.BeginSend<CreateTopicsResponse>(QuorumFixture.CreateTopicRequest("taken"), (_, _) => { });
+        Create(fixture, "refused");
+        Assert.Equal(2, writes);
+        Assert.NotNull(fixture.Image.Topics.Find("taken"));
+    }
+
+    [Theory, InlineData("create"), InlineData("cut"), InlineData("write")]
+    public void Failed_roll_does_not_hide_later_changes(string failingCall)
+    {
+        using var fixture = StartController(new MetadataLogConfig(SegmentBytes: 10_000));
+        var calls = 0;
+        FailWithDiskFull((call, path) => call == failingCall && path.EndsWith(".log", StringComparison.Ordinal) && ++calls == 1);
+        fixture.BeginSend<CreateTopicsResponse>(QuorumFixture.CreateTopicRequest("refused", partitions: 200), (_, _) => { });
+        fixture.Host.Pump();
+        _disk.Before = null;
+        Assert.Equal(ErrorCode.None, Create(fixture, "taken").Error);
+        Assert.Empty(fixture.Failures);
+        Assert.True(calls > 0);
+        fixture.Stop();
+        fixture.Start();
+        Assert.Null(fixture.Image.Topics.Find("refused"));
+        Assert.NotNull(fixture.Image.Topics.Find("taken"));
+    }
+
+    [Fact]
     public void Log_space_is_reserved_in_advance_and_a_failed_reservation_blocks_nothing()
     {
         var reservations = 0;
