@@ -30,7 +30,7 @@ public sealed class ServiceManagerTests : IDisposable
     [PeerFact(Need.Linux)]
     public async Task Broker_runs_when_the_notify_socket_is_missing()
     {
-        using var program = Start(_folder.At("nobody"));
+        using var program = Start(_folder.At("missing"));
         string line;
         do
         {

@@ -41,16 +41,16 @@ public sealed class ShareLoadInterleavingTests
         deposed.MoveNext();
         share.HoldsRequests = true;
         share.Fetch("a");
-        Answer(ApiKey.ReadShareGroupStateSummary);
-        Answer(ApiKey.ReadShareGroupState);
+        RespondTo(ApiKey.ReadShareGroupStateSummary);
+        RespondTo(ApiKey.ReadShareGroupState);
         deposed.MoveNext();
         deposed.MoveNext();
-        Answer(ApiKey.ReadShareGroupState);
+        RespondTo(ApiKey.ReadShareGroupState);
         share.Call(ShareStateRequest.Read(share.Key, 99));
-        Answer(ApiKey.ReadShareGroupStateSummary);
+        RespondTo(ApiKey.ReadShareGroupStateSummary);
         Assert.DoesNotContain(share.Held, held => held.Request.Api == ApiKey.InitializeShareGroupState);
 
-        void Answer(ApiKey api)
+        void RespondTo(ApiKey api)
         {
             var held = share.Held.Dequeue();
             Assert.Equal(api, held.Request.Api);

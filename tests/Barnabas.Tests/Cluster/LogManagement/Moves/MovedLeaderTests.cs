@@ -60,6 +60,14 @@ public sealed class MovedLeaderTests : IDisposable
     }
 
     [Fact]
+    public void Unverified_batch_is_not_overtaken_after_the_move()
+    {
+        MoveDuring(() => AppendInTransaction(sequence: 5, isVerified: false));
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, AppendInTransaction(sequence: 6, isVerified: true));
+        Assert.Equal(ErrorCode.None, AppendInTransaction(sequence: 5, isVerified: true));
+    }
+
+    [Fact]
     public void Handover_continues_after_the_move()
     {
         MoveDuring(() => OnLeader(leader => leader.HandOver(() => { })));
@@ -150,13 +158,28 @@ public sealed class MovedLeaderTests : IDisposable
         Assert.Equal(1, _fixture.Find()!.View.HighWatermark);
     }
 
-    private ErrorCode AppendFinally(ErrorCode deferredError)
+    private ErrorCode AppendFinally(ErrorCode deferredError) =>
+        Append(new PartitionAppend { NeedsFinalRejection = true, DeferredError = deferredError }, sequence: 0, isVerified: false);
+
+    private ErrorCode AppendInTransaction(int sequence, bool isVerified) =>
+        Append(new PartitionAppend { Check = TransactionCheck.Required }, sequence, isVerified);
+
+    private ErrorCode Append(PartitionAppend part, int sequence, bool isVerified)
     {
-        var batch = LogFixture.Batch(1, new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0 });
+        var batch = LogFixture.Batch(1, new BatchOptions
+        {
+            ProducerId = 5, ProducerEpoch = 0, BaseSequence = sequence, IsTransactional = part.Check != TransactionCheck.None,
+        });
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
-        var part = new PartitionAppend { Header = header, NeedsFinalRejection = true, DeferredError = deferredError };
+        part.Header = header;
         part.ReplaceBatch(batch);
         OnLeader(leader => leader.Append(part));
+        if (isVerified)
+        {
+            part.Check = TransactionCheck.Passed;
+            OnLeader(leader => leader.Append(part));
+        }
+
         var error = part.Error;
         part.Reset();
         return error;
