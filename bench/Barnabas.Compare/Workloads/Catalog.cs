@@ -3,7 +3,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Compare.Workloads;
 
-/// <summary>The workloads, in the order in which they run. docs/reference/benchmarks.md describes them. Immutable.</summary>
+/// <summary>The workloads, in the order in which they run. bench/README.md describes them. Immutable.</summary>
 internal static class Catalog
 {
     private const long MB = 1_000_000;
