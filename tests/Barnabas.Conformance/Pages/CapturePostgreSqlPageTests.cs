@@ -44,18 +44,18 @@ public sealed class CapturePostgreSqlPageTests : IDisposable
     private string[] Capture(PostgreSqlServer server, string settings, int records)
     {
         _runner.Write("shop.properties", settings.Replace(":5432", $":{server.Port}"));
-        var commands = Snippets.Commands(Snippets.With("docs/capture/postgresql.md", "capture check"));
-        Assert.Contains("public.orders -> shop.public.orders", _runner.Run($"{commands[0]}; {commands[1]}"));
-        var capture = _runner.Launch($"sh -c '{commands[0]}; exec {commands[2]}'");
+        _runner.Variables["DB_PASSWORD"] = "change-me";
+        Assert.Contains("public.orders -> shop.public.orders", _runner.Run("barnabas capture check shop.properties"));
+        var capture = _runner.Launch(Snippets.With("docs/capture/overview.md", "capture run").Trim());
         Polling.Until(() => capture.HasExited || (capture.Output + capture.Errors).Contains("snapshot of public.orders is complete"));
         Assert.False(capture.HasExited, capture.Errors);
 
-        server.Query(Snippets.With("docs/capture/postgresql.md", "UPDATE orders"), "shop");
-        var lines = _runner.Run($"{Snippets.With("docs/capture/postgresql.md", "barnabas consume").TrimEnd()} -n {records}")
+        server.Query(Snippets.With("docs/capture/overview.md", "UPDATE").Replace("shop.orders", "public.orders"), "shop");
+        var lines = _runner.Run($"barnabas consume shop.public.orders --from-beginning -n {records}")
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         PageRunner.Stop(capture);
         Polling.Until(() => server.Query("SELECT slot_name, active FROM pg_replication_slots") is ["barnabas_shop|f"]);
-        _runner.Run($"{commands[0]}; {Snippets.With("docs/capture/postgresql.md", "capture delete")}");
+        _runner.Run("barnabas capture delete shop.properties --execute");
         Assert.Empty(server.Query("SELECT slot_name FROM pg_replication_slots"));
         return
         [
